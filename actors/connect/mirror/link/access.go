@@ -3,6 +3,8 @@ package link
 import (
 	"context"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -29,17 +31,17 @@ func (l *Link) Access(ctx context.Context) (*Access, error) {
 		return nil, err
 	}
 	rules := l.aclRules(v)
-	out := &Access{SourceEnforced: both.restricted, TargetEnforced: both.enforced, InService: rules.service,
-		Copies: rules.copies, Moved: rules.moved, Own: rules.foreign, BrokerOwned: rules.brokers}
+	out := &Access{SourceEnforced: both.restricted, TargetEnforced: both.enforced, InService: rules.Service,
+		Copies: rules.Copies, Moved: rules.Moved, Own: rules.Foreign, BrokerOwned: rules.Brokers}
 	for _, a := range both.source {
-		out.Source = append(out.Source, a.binding())
+		out.Source = append(out.Source, a.Binding())
 	}
-	planned := map[string]acl{}
+	planned := map[string]clusterapi.ACL{}
 	for _, a := range both.target {
 		planned[a.String()] = a
-		out.Target = append(out.Target, a.binding())
+		out.Target = append(out.Target, a.Binding())
 		if !l.ownsACL(a) {
-			out.Unlinked = append(out.Unlinked, a.binding())
+			out.Unlinked = append(out.Unlinked, a.Binding())
 		}
 	}
 	if both.restricted && both.enforced && l.Skip&ACLs == 0 {
@@ -55,16 +57,8 @@ func (l *Link) Access(ctx context.Context) (*Access, error) {
 			}
 		}
 	}
-	for _, name := range sortedKeys(planned) {
-		out.Planned = append(out.Planned, planned[name].binding())
+	for _, name := range collect.SortedKeys(planned) {
+		out.Planned = append(out.Planned, planned[name].Binding())
 	}
 	return out, nil
-}
-
-func (a acl) binding() protocol.ACL {
-	return protocol.ACL{
-		Resource: protocol.ACLResource(a.resource), Name: a.name, Pattern: protocol.ACLPattern(a.pattern),
-		Principal: a.principal, Host: a.host,
-		Operation: protocol.ACLOperation(a.operation), Permission: protocol.ACLPermission(a.permission),
-	}
 }

@@ -3,39 +3,14 @@ package link
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/aclrules"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 )
-
-// acls returns all ACLs, and whether the cluster has an authorizer.
-func (c *cluster) acls(ctx context.Context) (out []acl, enforced bool, _ error) {
-	req := kmsg.NewPtrDescribeACLsRequest()
-	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
-	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := req.RequestWith(ctx, c)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if errors.Is(err, kerr.SecurityDisabled) {
-		return nil, false, nil
-	} else if err != nil {
-		return nil, false, c.wrap("describing ACLs (DESCRIBE on the cluster)", err)
-	}
-	for _, r := range resp.Resources {
-		for _, a := range r.ACLs {
-			out = append(out, acl{
-				r.ResourceType, r.ResourcePatternType, r.ResourceName, a.Principal, a.Host, a.Operation,
-				a.PermissionType,
-			})
-		}
-	}
-	return out, true, nil
-}
 
 // SyncTopicACLs copies the ACLs of topics that the caller copies itself, and leaves those of the kept topics as they
 // are. Both lists have names on the source. Without apply it only compares. It needs Config.ReadACLs.
@@ -48,49 +23,49 @@ func (l *Link) SyncTopicACLs(ctx context.Context, topics, kept []string, apply b
 		defer unlock()
 		ctx = held
 	}
-	return l.copyACLs(ctx, aclRules{copies: union(topics), moved: union(kept)}, apply)
+	return l.copyACLs(ctx, aclrules.Rules{Copies: collect.Union(topics), Moved: collect.Union(kept)}, apply)
 }
 
 func (l *Link) syncACLs(ctx context.Context, v *view, apply bool) (Items, error) {
 	return l.copyACLs(ctx, l.aclRules(v), apply)
 }
 
-func (l *Link) aclRules(v *view) aclRules {
-	rules, ours := aclRules{service: l.inService(), unchanged: l.ACLsUnchanged}, map[string]bool{}
-	for _, name := range sortedKeys(v.pairs) {
+func (l *Link) aclRules(v *view) aclrules.Rules {
+	rules, ours := aclrules.Rules{Service: l.inService(), Unchanged: l.ACLsUnchanged}, map[string]bool{}
+	for _, name := range collect.SortedKeys(v.pairs) {
 		switch p := v.pairs[name]; {
 		case p.serves():
-			rules.moved, ours[p.remote] = append(rules.moved, name), true
+			rules.Moved, ours[p.remote] = append(rules.Moved, name), true
 		case p.marked(l.Alias) || p.relation == missing:
-			rules.copies, ours[p.remote] = append(rules.copies, name), true
-		case p.target != nil && p.target.err != nil && !l.store.has(keyForeign+p.remote): // it may be a copy
-			rules.moved = append(rules.moved, name)
+			rules.Copies, ours[p.remote] = append(rules.Copies, name), true
+		case p.target != nil && p.target.Err != nil && !l.store.has(keyForeign+p.remote): // it may be a copy
+			rules.Moved = append(rules.Moved, name)
 		}
 	}
 	unbound := l.store.SourceID() == ""
-	for _, name := range sortedKeys(v.target.topics) {
+	for _, name := range collect.SortedKeys(v.target.Topics) {
 		clash := v.pairs[name] != nil && v.pairs[name].relation == clashing
 		switch {
 		case ours[name] || Internal(name):
 		case brokerOwns(v.targetBroker, name):
-			rules.brokers = append(rules.brokers, name)
+			rules.Brokers = append(rules.Brokers, name)
 		case unbound || clash || l.store.has(keyForeign+name):
-			rules.foreign = append(rules.foreign, name)
+			rules.Foreign = append(rules.Foreign, name)
 		}
 	}
 	return rules
 }
 
 // addUnmirrored gives a mirror's rules the topics of the target's own applications.
-func (l *Link) addUnmirrored(ctx context.Context, rules *aclRules) error {
-	m, err := l.target.metadata(ctx, nil)
+func (l *Link) addUnmirrored(ctx context.Context, rules *aclrules.Rules) error {
+	m, err := l.target.Metadata(ctx, nil)
 	if err != nil {
 		return err
 	}
-	broker, err := l.target.brokerSettings(ctx, m)
-	copies := l.remotes(slices.Concat(rules.copies, rules.moved))
-	rules.closed = broker.value(allowEveryone) == "false"
-	rules.foreign = slices.DeleteFunc(sortedKeys(m.topics), func(name string) bool {
+	broker, err := l.target.BrokerSettings(ctx, m)
+	copies := l.remotes(slices.Concat(rules.Copies, rules.Moved))
+	rules.Closed = broker.Value(clusterapi.AllowEveryone) == "false"
+	rules.Foreign = slices.DeleteFunc(collect.SortedKeys(m.Topics), func(name string) bool {
 		_, copied := slices.BinarySearch(copies, name)
 		ofMirror := strings.HasSuffix(name, "internal") && strings.Contains(name, l.Alias) || name == "heartbeats"
 		return copied || ofMirror || Internal(name) || brokerOwns(broker, name)
@@ -100,22 +75,22 @@ func (l *Link) addUnmirrored(ctx context.Context, rules *aclRules) error {
 
 // aclLists are the ACLs of both clusters.
 type aclLists struct {
-	source, target       []acl
+	source, target       []clusterapi.ACL
 	restricted, enforced bool // the source and the target have an authorizer
 }
 
 func (l *Link) readACLs(ctx context.Context) (both aclLists, err error) {
-	both.source, both.restricted, err = l.source.acls(ctx)
+	both.source, both.restricted, err = l.source.ACLs(ctx)
 	if err != nil || !both.restricted && l.ReadACLs {
 		return both, err
 	}
-	both.target, both.enforced, err = l.target.acls(ctx)
+	both.target, both.enforced, err = l.target.ACLs(ctx)
 	return both, err
 }
 
-func (l *Link) ownsACL(a acl) bool { return l.store.has(keyOwned + "acl/" + a.String()) }
+func (l *Link) ownsACL(a clusterapi.ACL) bool { return l.store.has(keyOwned + "acl/" + a.String()) }
 
-func (l *Link) copyACLs(ctx context.Context, rules aclRules, apply bool) (Items, error) {
+func (l *Link) copyACLs(ctx context.Context, rules aclrules.Rules, apply bool) (Items, error) {
 	both, err := l.readACLs(ctx)
 	switch {
 	case err != nil || !both.enforced && len(both.source) == 0:
@@ -126,8 +101,8 @@ func (l *Link) copyACLs(ctx context.Context, rules aclRules, apply bool) (Items,
 		return nil, fmt.Errorf("the source has %d ACLs, but the target has no authorizer and allows everything; "+
 			"set authorizer.class.name", len(both.source))
 	}
-	if l.ReadACLs && slices.ContainsFunc(both.source, acl.deniesPattern) {
-		rules.target = both.target
+	if l.ReadACLs && slices.ContainsFunc(both.source, clusterapi.ACL.DeniesPattern) {
+		rules.Target = both.target
 		if err := l.addUnmirrored(ctx, &rules); err != nil {
 			return nil, err
 		}
@@ -138,36 +113,40 @@ func (l *Link) copyACLs(ctx context.Context, rules aclRules, apply bool) (Items,
 }
 
 // aclTable returns what to synchronize, the ACLs by their names in it, and items for those that differ on purpose.
-func (l *Link) aclTable(ctx context.Context, rules aclRules, both aclLists) (table, map[string]acl, Items) {
-	t, byName := table{kind: KindACL, source: map[string]string{}, target: map[string]string{}}, map[string]acl{}
+func (l *Link) aclTable(ctx context.Context, rules aclrules.Rules, both aclLists,
+) (table, map[string]clusterapi.ACL, Items) {
+	t := table{kind: KindACL, source: map[string]string{}, target: map[string]string{}}
+	byName := map[string]clusterapi.ACL{}
 	for _, a := range both.target {
-		t.target[a.String()], byName[a.String()] = a.permission.String(), a
+		t.target[a.String()], byName[a.String()] = a.Permission.String(), a
 	}
-	rules.remote, rules.readOnly = l.Remote, l.ReadACLs
-	rules.known = func(a acl) bool { return t.target[a.String()] != "" || l.ownsACL(a) }
-	wanted, notes := rules.translate(both.source)
+	rules.Remote, rules.ReadOnly = l.Remote, l.ReadACLs
+	rules.Known = func(a clusterapi.ACL) bool { return t.target[a.String()] != "" || l.ownsACL(a) }
+	wanted, notes := rules.Translate(both.source)
 	var out Items
 	for _, note := range notes {
-		out = append(out, item(KindACL, note.name).with(note.state, "%s", note.reason))
+		out = append(out, item(KindACL, note.Name).with(note.State, "%s", note.Reason))
 	}
 	for _, a := range wanted {
-		t.source[a.String()], byName[a.String()] = a.permission.String(), a
+		t.source[a.String()], byName[a.String()] = a.Permission.String(), a
 	}
-	copies, moved := l.remotes(rules.copies), l.remotes(rules.moved)
-	inUse := func(a acl) bool { return a.onTopic() && len(a.matching(moved)) > 0 || !a.onTopic() && rules.service }
-	var kept []acl // ALLOW rules that stay although the source has deleted them
+	copies, moved := l.remotes(rules.Copies), l.remotes(rules.Moved)
+	inUse := func(a clusterapi.ACL) bool {
+		return a.OnTopic() && len(a.Matching(moved)) > 0 || !a.OnTopic() && rules.Service
+	}
+	var kept []clusterapi.ACL // ALLOW rules that stay although the source has deleted them
 	for _, a := range both.target {
 		switch {
-		case t.source[a.String()] != "" || !a.onTopic() || len(a.matching(copies)) == 0:
+		case t.source[a.String()] != "" || !a.OnTopic() || len(a.Matching(copies)) == 0:
 		case !l.ownsACL(a):
 			out = append(out, item(KindACL, a.String()).with(Changed, "only on the target, where it applies to copies"))
-		case a.allows() && inUse(a):
+		case a.Allows() && inUse(a):
 			kept = append(kept, a)
 		}
 	}
 	t.inUse = func(name string) bool {
 		a := byName[name]
-		return inUse(a) || !a.allows() && t.source[name] == "" && len(kept) > 0
+		return inUse(a) || !a.Allows() && t.source[name] == "" && len(kept) > 0
 	}
 	t.write = func(names []string) map[string]error { return l.writeACLs(ctx, names, byName, t.source) }
 	return t, byName, out
@@ -177,35 +156,36 @@ func (l *Link) remotes(names []string) (out []string) {
 	for _, name := range names {
 		out = append(out, l.Remote(name))
 	}
-	return union(out)
+	return collect.Union(out)
 }
 
 // writeACLs makes the changes that restrict access first, and those that grant access only if that succeeded.
-func (l *Link) writeACLs(ctx context.Context, names []string, byName map[string]acl, wanted map[string]string,
+func (l *Link) writeACLs(ctx context.Context, names []string, byName map[string]clusterapi.ACL,
+	wanted map[string]string,
 ) map[string]error {
 	out := map[string]error{}
 	var failure error
 	for _, step := range []struct{ create, allow bool }{{true, false}, {false, true}, {true, true}, {false, false}} {
-		var list []acl
+		var list []clusterapi.ACL
 		grants := step.create == step.allow
 		for _, name := range names {
 			switch a := byName[name]; {
-			case a.allows() != step.allow || (wanted[name] != "") != step.create:
+			case a.Allows() != step.allow || (wanted[name] != "") != step.create:
 			case grants && failure != nil:
 				out[name] = fmt.Errorf("held back until access can be restricted: %w", failure)
 			default:
 				list = append(list, a)
 			}
 		}
-		for chunk := range slices.Chunk(list, resourcesPerRequest) {
-			send := l.target.deleteACLs
+		for chunk := range slices.Chunk(list, clusterapi.ResourcesPerRequest) {
+			send := l.target.DeleteACLs
 			if step.create {
-				send = l.target.createACLs
+				send = l.target.CreateACLs
 			}
 			results := make([]error, len(chunk))
 			err := send(ctx, chunk, results)
 			for i, a := range chunk {
-				out[a.String()] = l.target.wrap("changing ACLs", cmp.Or(err, results[i]))
+				out[a.String()] = l.target.Wrap("changing ACLs", cmp.Or(err, results[i]))
 				if !grants {
 					failure = cmp.Or(failure, out[a.String()])
 				}
@@ -213,34 +193,4 @@ func (l *Link) writeACLs(ctx context.Context, names []string, byName map[string]
 		}
 	}
 	return out
-}
-
-func (c *cluster) createACLs(ctx context.Context, list []acl, results []error) error {
-	req := kmsg.NewPtrCreateACLsRequest()
-	for _, a := range list {
-		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
-			ResourceType: a.resource, ResourceName: a.name, ResourcePatternType: a.pattern,
-			Principal: a.principal, Host: a.host, Operation: a.operation, PermissionType: a.permission,
-		})
-	}
-	resp, err := req.RequestWith(ctx, c)
-	for i := 0; err == nil && i < min(len(list), len(resp.Results)); i++ {
-		results[i] = responseError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage)
-	}
-	return err
-}
-
-func (c *cluster) deleteACLs(ctx context.Context, list []acl, results []error) error {
-	req := kmsg.NewPtrDeleteACLsRequest()
-	for _, a := range list {
-		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
-			ResourceType: a.resource, ResourceName: &a.name, ResourcePatternType: a.pattern,
-			Principal: &a.principal, Host: &a.host, Operation: a.operation, PermissionType: a.permission,
-		})
-	}
-	resp, err := req.RequestWith(ctx, c)
-	for i := 0; err == nil && i < min(len(list), len(resp.Results)); i++ {
-		results[i] = responseError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage)
-	}
-	return err
 }

@@ -12,6 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/copying"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/logpair"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -50,7 +54,7 @@ type Copier struct {
 	copied atomic.Int64
 
 	// matched is the partitions whose logs agreed at matchedTime. Under the same leader they still do.
-	matched     map[Partition]leader
+	matched     map[Partition]clusterapi.Leader
 	matchedTime time.Time
 
 	mu  sync.Mutex
@@ -100,25 +104,25 @@ func (c *Copier) round(ctx context.Context, d time.Duration, follow bool) (out I
 		return nil, err
 	}
 	// With many partitions, a longer round keeps the share of the preparation small.
-	r := &round{
-		deadline: time.Now().Add(max(d, min(10*time.Since(began), leaderWait))),
-		source:   c.source, target: c.target, follow: follow,
-		bytesPerSecond: c.BytesPerSecond, pace: c.pace, copied: &c.copied,
+	r := &copying.Round{
+		Deadline: time.Now().Add(max(d, min(10*time.Since(began), clusterapi.LeaderWait))),
+		Source:   c.source, Target: c.target, Follow: follow,
+		BytesPerSecond: c.BytesPerSecond, Pace: c.pace, Copied: &c.copied,
 	}
-	r.run(ctx, logsOf(lanes))
+	r.Run(ctx, logsOf(lanes))
 	if follow {
-		sleep.For(ctx, fetchWait-time.Since(began)) // the next round may end as quickly
+		sleep.For(ctx, clusterapi.FetchWait-time.Since(began)) // the next round may end as quickly
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	c.trim(ctx, lanes)
-	c.matched, c.matchedTime = map[Partition]leader{}, time.Now()
+	c.matched, c.matchedTime = map[Partition]clusterapi.Leader{}, time.Now()
 	for _, n := range lanes {
-		if n.err == nil {
-			c.matched[n.from.key()] = n.from.leader()
-		} else if !errors.Is(n.err, errOvertaken) {
-			out = append(out, n.problem(n.err))
+		if n.Err == nil {
+			c.matched[n.SourceLog.Key()] = n.SourceLog.Leader()
+		} else if !errors.Is(n.Err, copying.ErrOvertaken) {
+			out = append(out, n.problem(n.Err))
 		}
 	}
 	return out, nil
@@ -135,20 +139,21 @@ func (c *Copier) open(ctx context.Context) ([]*lane, error) {
 	}
 	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return !c.selects(p.source) })
 	lanes := slices.DeleteFunc(c.lanes(ctx, pairs), func(n *lane) bool {
-		return n.to.topic == nil || c.Only != nil && !c.Only(n.from.key())
+		return n.TargetLog.Topic == nil || c.Only != nil && !c.Only(n.SourceLog.Key())
 	})
-	for i, err := range parallel(lanes, func(n *lane) error {
-		at, ok := c.matched[n.from.key()]
-		if n.err != nil || ok && at == n.from.leader() && n.target.end <= n.source.end {
-			return n.err
+	for i, err := range collect.Parallel(lanes, func(n *lane) error {
+		at, ok := c.matched[n.SourceLog.Key()]
+		if n.Err != nil || ok && at == n.SourceLog.Leader() && n.Target.End <= n.Source.End {
+			return n.Err
 		}
-		return n.divergence(ctx)
+		return n.Divergence(ctx)
 	}) {
 		n := lanes[i]
 		// What was deleted before anything was copied is no loss.
-		n.err = err
-		if err == nil && 0 < n.target.end && n.target.end < n.source.start {
-			if err := c.OnLoss(ctx, Loss{n.from.key(), n.to.topic.id, n.target.end, n.source.start}); err != nil {
+		n.Err = err
+		if err == nil && 0 < n.Target.End && n.Target.End < n.Source.Start {
+			lost := Loss{n.SourceLog.Key(), n.TargetLog.Topic.ID, n.Target.End, n.Source.Start}
+			if err := c.OnLoss(ctx, lost); err != nil {
 				return nil, err
 			}
 		}
@@ -156,9 +161,9 @@ func (c *Copier) open(ctx context.Context) ([]*lane, error) {
 	return lanes, nil
 }
 
-func (c *Copier) selects(t *topic) bool {
-	for p := range int32(len(t.leaders)) {
-		if c.Only == nil || c.Only(Partition{t.name, p}) {
+func (c *Copier) selects(t *clusterapi.Topic) bool {
+	for p := range int32(len(t.Leaders)) {
+		if c.Only == nil || c.Only(Partition{Topic: t.Name, Partition: p}) {
 			return true
 		}
 	}
@@ -166,63 +171,36 @@ func (c *Copier) selects(t *topic) bool {
 }
 
 // ErrDiverged means that a copy has records that its source no longer has at those offsets.
-var ErrDiverged = errors.New("data loss in an unclean leader election, or a different source topic; " +
-	"delete the mirror topic to start over, or promote it")
-
-// divergence compares the copy's last batch with the source. Leader epochs cannot tell, because a copy has its own.
-func (n *logPair) divergence(ctx context.Context) error {
-	if n.source.end < n.target.end {
-		return fmt.Errorf("the source ends at offset %d, but the mirror topic at %d: %w",
-			n.source.end, n.target.end, ErrDiverged)
-	}
-	last := n.target.end - 1
-	if last < max(n.source.start, n.target.start) {
-		return nil
-	}
-	var batches [2]record.Batch
-	for i, side := range []log{n.to, n.from} {
-		c := side.read(last, last+1)
-		c.fetchBytes = 1
-		var err error
-		batches[i], err = c.next(ctx)
-		if batches[i] == nil {
-			return err
-		}
-	}
-	if compareBatches(batches[0], batches[1]) == different {
-		return fmt.Errorf("source and mirror topic diverge at offset %d: %w", last, ErrDiverged)
-	}
-	return nil
-}
+var ErrDiverged = logpair.ErrDiverged
 
 // trim deletes the records that the source has deleted.
 func (c *Copier) trim(ctx context.Context, lanes []*lane) {
-	topics := map[string]*topic{}
+	topics := map[string]*clusterapi.Topic{}
 	lanes = slices.DeleteFunc(slices.Clone(lanes), func(n *lane) bool {
-		return n.err != nil || min(n.source.start, n.target.end) <= n.target.start || !n.to.topic.deletes()
+		return n.Err != nil || min(n.Source.Start, n.Target.End) <= n.Target.Start || !n.TargetLog.Topic.Deletes()
 	})
 	for _, n := range lanes {
-		topics[n.to.topic.name] = &topic{}
+		topics[n.TargetLog.Topic.Name] = &clusterapi.Topic{}
 	}
-	err, starts := c.target.describe(ctx, topics, record.MirrorSource), kadm.Offsets{}
+	err, starts := c.target.Describe(ctx, topics, record.MirrorSource), kadm.Offsets{}
 	for _, n := range lanes {
-		if topics[n.to.topic.name].settings.value(record.MirrorSource) != "" { // not promoted meanwhile
-			invariant.Check(n.pair.relation == following && n.source.err == nil && n.target.err == nil,
-				"deleting records of %v, which is no copy or has unknown offsets", n.to.key())
-			starts.AddOffset(n.to.topic.name, n.to.partition, min(n.source.start, n.target.end), -1)
+		if topics[n.TargetLog.Topic.Name].Settings.Value(record.MirrorSource) != "" { // not promoted meanwhile
+			invariant.Check(n.pair.relation == following && n.Source.Err == nil && n.Target.Err == nil,
+				"deleting records of %v, which is no copy or has unknown offsets", n.TargetLog.Key())
+			starts.AddOffset(n.TargetLog.Topic.Name, n.TargetLog.Partition, min(n.Source.Start, n.Target.End), -1)
 		}
 	}
 	var results kadm.DeleteRecordsResponses
 	if len(starts) > 0 {
-		results, err = c.target.admin.DeleteRecords(ctx, starts)
+		results, err = c.target.Admin.DeleteRecords(ctx, starts)
 	}
 	for _, n := range lanes {
-		r, ok := results.Lookup(n.to.topic.name, n.to.partition)
+		r, ok := results.Lookup(n.TargetLog.Topic.Name, n.TargetLog.Partition)
 		if !ok {
 			r.Err = err
 		}
 		if !errors.Is(r.Err, kerr.PolicyViolation) {
-			n.err = c.target.wrap("deleting records that the source deleted (DELETE)", r.Err)
+			n.Err = c.target.Wrap("deleting records that the source deleted (DELETE)", r.Err)
 		}
 	}
 }
@@ -233,7 +211,7 @@ func (c *Copier) pace(ctx context.Context, bytes int) {
 		return
 	}
 	c.mu.Lock()
-	if oldest := time.Now().Add(-fetchWait); c.due.Before(oldest) {
+	if oldest := time.Now().Add(-clusterapi.FetchWait); c.due.Before(oldest) {
 		c.due = oldest
 	}
 	c.due = c.due.Add(time.Duration(float64(bytes) / float64(c.BytesPerSecond) * float64(time.Second)))

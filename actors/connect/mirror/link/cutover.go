@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
@@ -72,7 +74,7 @@ func (m Move) until(ctx context.Context, out *Outcome, attempt func() error) err
 	deadline := time.Now().Add(m.Wait)
 	for n := 1; ; n++ {
 		err, late := attempt(), n > 1 && time.Now().After(deadline)
-		if err != nil && (late || !transient(err)) {
+		if err != nil && (late || !clusterapi.Transient(err)) {
 			return err
 		}
 		if err == nil && (late || len(out.Items.In(Pending)) == 0 || len(out.Items.In(Failed)) > 0) {
@@ -142,7 +144,7 @@ func (l *Link) cutoverScope(ctx context.Context, m Move) (Scope, error) {
 	if err != nil {
 		return Scope{}, err
 	}
-	groups, err := l.source.groups(ctx, nil, func(string) bool { return false })
+	groups, err := l.source.Groups(ctx, nil, func(string) bool { return false })
 	if err != nil {
 		return Scope{}, err
 	}
@@ -158,8 +160,8 @@ func (l *Link) cutoverScope(ctx context.Context, m Move) (Scope, error) {
 	}
 	pairs := slices.DeleteFunc(v.in(missing, following, clashing, orphaned, transferred),
 		func(p *pair) bool { return p.source == nil })
-	outputs, err := l.source.outputs(ctx, m.Applications, sources(pairs))
-	return Scope{Topics: append([]string{}, union(m.Topics, outputs)...), Groups: m.Applications}, err
+	outputs, err := l.source.Outputs(ctx, m.Applications, sources(pairs))
+	return Scope{Topics: append([]string{}, collect.Union(m.Topics, outputs)...), Groups: m.Applications}, err
 }
 
 // observe returns the source's activity in what has not moved yet.
@@ -168,11 +170,11 @@ func (c *cutover) observe(ctx context.Context) (activity, error) {
 	if err != nil {
 		return activity{}, err
 	}
-	a, err := c.source.activity(ctx, sources(v.in(following)), c.Applications, c.wantsGroup)
+	a, err := observeActivity(ctx, c.source, sources(v.in(following)), c.Applications, c.wantsGroup)
 	if c.all() && !c.ReadACLs && len(v.in(excluded)) == 0 && len(a.ends) > 0 {
 		a.busy = append(a.busy, a.others...)
 	}
-	c.pairs, c.out.Groups, c.out.Mirrored = nil, append([]string{}, sortedKeys(a.groups)...), []string{}
+	c.pairs, c.out.Groups, c.out.Mirrored = nil, append([]string{}, collect.SortedKeys(a.groups)...), []string{}
 	for _, p := range v.in(following, orphaned, transferred) {
 		if phase := p.phase(); phase == RollingBack || phase == RolledBack || p.target == nil && !c.all() {
 			a.busy = append(a.busy, p.item().with(Failed, "%s", p.transferItem().Reason))
@@ -181,9 +183,9 @@ func (c *cutover) observe(ctx context.Context) (activity, error) {
 		}
 	}
 	for _, g := range a.groups {
-		for name := range g.topics {
+		for name := range g.Topics {
 			if p := v.pairs[name]; p != nil && p.relation == following && !c.scope.hasTopic(name) {
-				c.out.Mirrored = union(c.out.Mirrored, []string{name})
+				c.out.Mirrored = collect.Union(c.out.Mirrored, []string{name})
 			}
 		}
 	}
@@ -198,7 +200,7 @@ func (c *cutover) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	topics := append([]string{}, union(c.out.Topics, c.out.Mirrored, c.needed)...)
+	topics := append([]string{}, collect.Union(c.out.Topics, c.out.Mirrored, c.needed)...)
 	var copied Items
 	if !c.NoCopy {
 		c.copier.Only = func(p Partition) bool { _, ok := slices.BinarySearch(topics, p.Topic); return ok }
@@ -224,7 +226,7 @@ func (c *cutover) attempt(ctx context.Context) error {
 	c.out.report(c.Move, copied, synced, inspected, verified, c.lagging(progress, before), c.checked(ctx, c.out))
 	after, err := c.observe(ctx)
 	if err == nil && len(c.out.Items.Differences()) == 0 && time.Since(before.time) < c.Still &&
-		len(after.since(before, c.source.name).Accepting(c.Accept).Differences()) == 0 {
+		len(after.since(before, c.source.Name).Accepting(c.Accept).Differences()) == 0 {
 		sleep.For(ctx, c.Still-time.Since(before.time))
 		after, err = c.observe(ctx)
 	}
@@ -233,7 +235,7 @@ func (c *cutover) attempt(ctx context.Context) error {
 			c.out.Items = append(c.out.Items, item(KindTopic, name).with(Pending, "it was just created on the target"))
 		}
 	}
-	c.out.report(c.Move, c.out.Items, c.running(after.since(before, c.source.name)))
+	c.out.report(c.Move, c.out.Items, c.running(after.since(before, c.source.Name)))
 	return cmp.Or(context.Cause(ctx), err)
 }
 
@@ -250,8 +252,8 @@ func (m Move) running(items Items) Items {
 // lagging reports the partitions whose copies end before the observed offsets.
 func (c *cutover) lagging(progress []PartitionProgress, observed activity) (out Items) {
 	for _, p := range progress {
-		if b := observed.ends[p.Partition]; p.Phase == Following && p.Copied < b.end {
-			out = append(out, p.NotCopied(b.end))
+		if b := observed.ends[p.Partition]; p.Phase == Following && p.Copied < b.End {
+			out = append(out, p.NotCopied(b.End))
 		} else if p.Lag() > 0 && slices.Contains(c.needed, p.Topic) {
 			out = append(out, p.NotCopied(p.End))
 		}

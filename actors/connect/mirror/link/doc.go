@@ -20,6 +20,16 @@
 //	    ^                                      |
 //	    +------- if the logs are identical ----+
 //
+// # Packages
+//
+// This package pairs topics, orders the steps of a synchronization, cutover or rollback, and reports them as items.
+// The packages in internal know neither the link nor its reports:
+//
+//	requests to one cluster   clusterapi, extension, state
+//	records of a partition    copying, logpair, replay
+//	decisions without I/O     aclrules, groupoffsets, topicconfig
+//	shared                    collect, itemstate
+//
 // # Errors
 //
 // Each topic, group and ACL fails alone, as an [Item]. An error means that the operation could not run at all.

@@ -8,30 +8,33 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/groupoffsets"
 	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 // groupTopic is one group in one topic, and what to do about it.
 type groupTopic struct {
-	positionFacts
-	positionDecision
-	group *group // on the source
+	groupoffsets.Facts
+	groupoffsets.Decision
+	group *clusterapi.Group // on the source
 	pair  *pair
 }
 
 func positionKey(topic, group string) string { return keyPosition + topic + "/" + group }
 
-func (g *groupTopic) key() string { return positionKey(g.pair.name, g.group.name) }
+func (g *groupTopic) key() string { return positionKey(g.pair.name, g.group.Name) }
 
-func (l *Link) positionRecord(p *pair, group string) (r positionRecord) {
+func (l *Link) positionRecord(p *pair, group string) (r groupoffsets.Record) {
 	l.store.Get(positionKey(p.name, group), &r)
-	if r.TopicID != idText(p.target.id) {
-		return positionRecord{TopicID: idText(p.target.id)}
+	if r.TopicID != idText(p.target.ID) {
+		return groupoffsets.Record{TopicID: idText(p.target.ID)}
 	}
 	return r
 }
 
-// recordedTopics returns the topics that have a positionRecord, by group.
+// recordedTopics returns the topics that have a groupoffsets.Record, by group.
 func (l *Link) recordedTopics() map[string][]string {
 	out := map[string][]string{}
 	for _, key := range l.store.Names(keyPosition) {
@@ -46,15 +49,15 @@ func (l *Link) wantsGroup(name string) bool { return l.ExcludeGroup(name) == "" 
 // syncGroups copies the positions of groups of all types.
 func (l *Link) syncGroups(ctx context.Context, v *view, apply bool) (out Items, _ error) {
 	recorded := l.recordedTopics()
-	source, err := l.source.groups(ctx, union(sortedKeys(recorded), v.Groups), l.wantsGroup)
+	source, err := l.source.Groups(ctx, collect.Union(collect.SortedKeys(recorded), v.Groups), l.wantsGroup)
 	if err != nil {
 		return nil, err
 	}
 	var named []string // only to apply, because the first request by name creates __consumer_offsets
 	if apply {
-		named = sortedKeys(source)
+		named = collect.SortedKeys(source)
 	}
-	target, err := l.target.groups(ctx, named, func(name string) bool {
+	target, err := l.target.Groups(ctx, named, func(name string) bool {
 		return source[name] != nil && l.wantsGroup(name)
 	})
 	if err == nil && !apply { // without the lease, the record must be newer than the positions
@@ -64,8 +67,8 @@ func (l *Link) syncGroups(ctx context.Context, v *view, apply bool) (out Items, 
 		return nil, err
 	}
 	var work []*groupTopic
-	for _, name := range sortedKeys(source) {
-		list, items := l.groupTopics(v, source[name], cmp.Or(target[name], &group{}), recorded[name])
+	for _, name := range collect.SortedKeys(source) {
+		list, items := l.groupTopics(v, source[name], cmp.Or(target[name], &clusterapi.Group{}), recorded[name])
 		work, out = append(work, list...), append(out, items...)
 	}
 	l.decidePositions(ctx, work, apply)
@@ -75,48 +78,49 @@ func (l *Link) syncGroups(ctx context.Context, v *view, apply bool) (out Items, 
 		}
 	}
 	for _, g := range work {
-		if g.state != Copied {
-			out = append(out, g.group.item().with(g.state, "topic %s: %s", g.pair.name, g.reason))
-		} else if len(g.source) > 0 {
-			out = append(out, g.group.item())
+		if g.State != Copied {
+			out = append(out, groupItem(g.group).with(g.State, "topic %s: %s", g.pair.name, g.Reason))
+		} else if len(g.Source) > 0 {
+			out = append(out, groupItem(g.group))
 		}
 	}
-	offsets := cmp.Or(v.source.topics["__consumer_offsets"], &topic{})
-	if err == nil && slices.ContainsFunc(offsets.leaders, func(at leader) bool { return at.broker < 0 }) {
+	offsets := cmp.Or(v.source.Topics["__consumer_offsets"], &clusterapi.Topic{})
+	if err == nil && slices.ContainsFunc(offsets.Leaders, func(at clusterapi.Leader) bool { return at.Broker < 0 }) {
 		err = errors.New("a partition of __consumer_offsets is offline on the source, so groups may be missing")
 	}
 	return out.Consistent(), err
 }
 
-func (g *group) item() Item {
-	return Item{Kind: KindGroup, Name: g.name, State: Copied, Detail: g.kind}
+func groupItem(g *clusterapi.Group) Item {
+	return Item{Kind: KindGroup, Name: g.Name, State: Copied, Detail: g.Kind}
 }
 
 // groupTopics returns the topics in which a group can be copied, and items for the rest.
-func (l *Link) groupTopics(v *view, source, target *group, recorded []string) (out []*groupTopic, items Items) {
-	i, named := source.item(), slices.Contains(v.Groups, source.name)
-	switch err := cmp.Or(source.err, target.err); {
-	case !l.wantsGroup(source.name):
-		return nil, Items{i.with(LeftOut, "%s", l.ExcludeGroup(source.name))}
+func (l *Link) groupTopics(v *view, source, target *clusterapi.Group, recorded []string,
+) (out []*groupTopic, items Items) {
+	i, named := groupItem(source), slices.Contains(v.Groups, source.Name)
+	switch err := cmp.Or(source.Err, target.Err); {
+	case !l.wantsGroup(source.Name):
+		return nil, Items{i.with(LeftOut, "%s", l.ExcludeGroup(source.Name))}
 	case err != nil:
 		return nil, Items{i.orFailed(err)}
-	case source.kind != "" && len(source.topics) == 0 && (v.all() || named):
+	case source.Kind != "" && len(source.Topics) == 0 && (v.all() || named):
 		items = Items{i.with(LeftOut, "it has no offsets that the client may read; its members create it again")}
 	}
-	for _, name := range union(sortedKeys(source.topics), recorded) {
-		p, present := v.pairs[name], len(source.topics[name]) > 0
+	for _, name := range collect.Union(collect.SortedKeys(source.Topics), recorded) {
+		p, present := v.pairs[name], len(source.Topics[name]) > 0
 		switch {
-		case !v.hasPosition(source.name, name):
+		case !v.hasPosition(source.Name, name):
 		case p != nil && p.source != nil && p.target != nil && (p.relation == following || p.serves()):
-			g := &groupTopic{group: source, pair: p, positionFacts: positionFacts{
-				source: source.topics[name], target: target.topics[p.remote], record: l.positionRecord(p, source.name),
-				active: target.active(), moved: p.relation == transferred || l.store.has(keyMoved+source.name),
+			g := &groupTopic{group: source, pair: p, Facts: groupoffsets.Facts{
+				Source: source.Topics[name], Target: target.Topics[p.remote], Record: l.positionRecord(p, source.Name),
+				Active: target.Active(), Moved: p.relation == transferred || l.store.has(keyMoved+source.Name),
 			}}
-			g.record.Share = source.share() || source.kind == "" && g.record.Share
+			g.Record.Share = source.Share() || source.Kind == "" && g.Record.Share
 			out = append(out, g)
 		case !present:
 		case p != nil && p.relation == missing &&
-			(target.active() || target.kind != "" && target.share() != source.share()):
+			(target.Active() || target.Kind != "" && target.Share() != source.Share()):
 			items = append(items, i.with(Failed, "the target has its own group of this name"))
 		case p != nil && p.relation == missing:
 			items = append(items, i.with(Pending, notOnTarget))
@@ -141,32 +145,32 @@ func (l *Link) decidePositions(ctx context.Context, work []*groupTopic, apply bo
 		lanes[n.pair.name] = append(lanes[n.pair.name], n)
 	}
 	for _, g := range work {
-		g.lanes = logsOf(lanes[g.pair.name])
-		g.positionDecision = g.decide()
+		g.Partitions = logsOf(lanes[g.pair.name])
+		g.Decision = g.Decide()
 		l.limitRewind(g, apply)
-		if apply || !g.follow || g.state == Failed {
+		if apply || !g.Follow || g.State == Failed {
 			continue
 		}
 		// A group that keeps committing is never equal. It counts as copied if another process is seen to follow it.
-		if len(g.target) > 0 && l.store.Fresh(g.key()) && !maps.Equal(g.source, g.record.Source) {
-			g.state, g.reason = Changed, "it is still committing on the source, and the target follows"
-		} else if why := g.difference(g.want); why != "" {
-			g.state, g.reason = Pending, why
+		if len(g.Target) > 0 && l.store.Fresh(g.key()) && !maps.Equal(g.Source, g.Record.Source) {
+			g.State, g.Reason = Changed, "it is still committing on the source, and the target follows"
+		} else if why := g.Difference(g.Want); why != "" {
+			g.State, g.Reason = Pending, why
 		}
 	}
 }
 
 // limitRewind applies Config.ForwardOnly to a decision.
 func (l *Link) limitRewind(g *groupTopic, apply bool) {
-	switch furthest := g.furthest(g.want); {
-	case !g.follow || maps.Equal(furthest, g.want):
+	switch furthest := g.Furthest(g.Want); {
+	case !g.Follow || maps.Equal(furthest, g.Want):
 	case l.ForwardOnly:
-		g.want = furthest
-		if g.state == Copied {
-			g.state, g.reason = Changed, "it was rewound or deleted on the source, and the target does not follow that"
+		g.Want = furthest
+		if g.State == Copied {
+			g.State, g.Reason = Changed, "it was rewound or deleted on the source, and the target does not follow that"
 		}
 	case apply && l.Rewinding != nil:
-		l.Rewinding(g.group.name, g.pair.name)
+		l.Rewinding(g.group.Name, g.pair.name)
 	}
 }
 
@@ -175,57 +179,57 @@ func (l *Link) writePositions(ctx context.Context, work []*groupTopic, recommit 
 	records := map[string]any{}
 	var writes []*groupTopic
 	for _, g := range work {
-		if g.follow {
-			invariant.Check(g.owned() && !g.moved, "replacing the target's own offsets of group %s", g.group.name)
-			g.record.Source, g.record.Written, g.record.InUse = g.source, []positions{g.target}, false
-			if !maps.Equal(g.want, g.target) || recommit && !g.record.Share && len(g.want) > 0 {
-				g.record.Written, writes = append(g.record.Written, g.want), append(writes, g)
+		if g.Follow {
+			invariant.Check(g.Owned() && !g.Moved, "replacing the target's own offsets of group %s", g.group.Name)
+			g.Record.Source, g.Record.Written, g.Record.InUse = g.Source, []clusterapi.Positions{g.Target}, false
+			if !maps.Equal(g.Want, g.Target) || recommit && !g.Record.Share && len(g.Want) > 0 {
+				g.Record.Written, writes = append(g.Record.Written, g.Want), append(writes, g)
 			}
 		}
-		g.record.InUse = g.record.InUse || g.active
-		records[g.key()] = g.record
-		if len(g.source)+len(g.target) == 0 {
+		g.Record.InUse = g.Record.InUse || g.Active
+		records[g.key()] = g.Record
+		if len(g.Source)+len(g.Target) == 0 {
 			records[g.key()] = nil
 		}
 	}
 	if err := l.store.commit(ctx, records); err != nil {
 		return err
 	}
-	for i, err := range parallel(writes, func(g *groupTopic) error {
-		return l.target.setPositions(ctx, g.group.name, g.record.Share, g.pair.target, g.target, g.want)
+	for i, err := range collect.Parallel(writes, func(g *groupTopic) error {
+		return l.target.SetPositions(ctx, g.group.Name, g.Record.Share, g.pair.target, g.Target, g.Want)
 	}) {
 		if g := writes[i]; err != nil {
-			g.state, g.reason = stateOf(err), err.Error()
+			g.State, g.Reason = stateOf(err), err.Error()
 		} else {
-			g.record.Written = []positions{g.want}
-			records[g.key()] = g.record
+			g.Record.Written = []clusterapi.Positions{g.Want}
+			records[g.key()] = g.Record
 		}
 	}
 	return l.store.commit(ctx, records)
 }
 
 // deleteGroups deletes the groups that the source no longer has, once the link has removed all their positions.
-func (l *Link) deleteGroups(ctx context.Context, work []*groupTopic, target map[string]*group) {
+func (l *Link) deleteGroups(ctx context.Context, work []*groupTopic, target map[string]*clusterapi.Group) {
 	emptied := map[string]int{}
 	for _, g := range work {
-		if g.group.kind != "" || !g.follow || g.state != Copied || len(g.target) == 0 || len(g.want) > 0 {
+		if g.group.Kind != "" || !g.Follow || g.State != Copied || len(g.Target) == 0 || len(g.Want) > 0 {
 			continue
 		}
-		emptied[g.group.name]++
-		if emptied[g.group.name] == len(target[g.group.name].topics) {
+		emptied[g.group.Name]++
+		if emptied[g.group.Name] == len(target[g.group.Name].Topics) {
 			l.store.requireLease(ctx, "deleting a group")
-			invariant.Check(!g.active && !g.moved, "deleting group %s, which is in use", g.group.name)
-			_, _ = l.target.admin.DeleteGroup(ctx, g.group.name) // an empty group expires anyway
+			invariant.Check(!g.Active && !g.Moved, "deleting group %s, which is in use", g.group.Name)
+			_, _ = l.target.Admin.DeleteGroup(ctx, g.group.Name) // an empty group expires anyway
 		}
 	}
 }
 
 // readerOnTarget returns a group that uses a copy on the target, or "".
 func (l *Link) readerOnTarget(ctx context.Context, p *pair) (string, error) {
-	groups, err := l.target.groups(ctx, nil, func(string) bool { return true })
-	for _, name := range sortedKeys(groups) {
+	groups, err := l.target.Groups(ctx, nil, func(string) bool { return true })
+	for _, name := range collect.SortedKeys(groups) {
 		g := groups[name]
-		err = cmp.Or(err, g.err)
+		err = cmp.Or(err, g.Err)
 		if l.usedOnTarget(p, g) {
 			return name, nil
 		}
@@ -234,7 +238,7 @@ func (l *Link) readerOnTarget(ctx context.Context, p *pair) (string, error) {
 }
 
 // usedOnTarget reports whether a group of the target has positions in a copy that no longer follow the source.
-func (l *Link) usedOnTarget(p *pair, g *group) bool {
-	f := positionFacts{target: g.topics[p.remote], record: l.positionRecord(p, g.name), active: g.active()}
-	return len(f.target) > 0 && (!f.owned() || l.store.has(keyMoved+g.name))
+func (l *Link) usedOnTarget(p *pair, g *clusterapi.Group) bool {
+	f := groupoffsets.Facts{Target: g.Topics[p.remote], Record: l.positionRecord(p, g.Name), Active: g.Active()}
+	return len(f.Target) > 0 && (!f.Owned() || l.store.has(keyMoved+g.Name))
 }

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/itemstate"
 )
 
 // Kind is the type of thing that an Item describes.
@@ -23,15 +26,15 @@ const (
 )
 
 // State says how the target compares with the source.
-type State string
+type State = itemstate.State
 
 // The states of items, from best to worst.
 const (
-	Copied  State = "copied"
-	Changed State = "changed"  // on the target, with an intended difference
-	LeftOut State = "left_out" // not on the target, as intended
-	Pending State = "pending"  // a difference that copying or waiting resolves
-	Failed  State = "failed"   // a difference that needs the operator
+	Copied  = itemstate.Copied
+	Changed = itemstate.Changed // on the target, with an intended difference
+	LeftOut = itemstate.LeftOut // not on the target, as intended
+	Pending = itemstate.Pending // a difference that copying or waiting resolves
+	Failed  = itemstate.Failed  // a difference that needs the operator
 )
 
 // Item is one thing on the source, and what became of it.
@@ -55,7 +58,7 @@ func (i Item) with(state State, format string, args ...any) Item {
 // orFailed is the item, or its failure if err is not nil. A transient failure is pending.
 func (i Item) orFailed(err error) Item {
 	if err != nil {
-		i.Unknown = transient(err)
+		i.Unknown = clusterapi.Transient(err)
 		return i.with(stateOf(err), "%v", err)
 	}
 	return i

@@ -53,7 +53,7 @@ func sumLags(reports []lagReport, now time.Time) map[string]ReportedLag {
 		for topic, partitions := range r.Topics {
 			fresh[topic] = fresh[topic] || current
 			for number := range partitions {
-				if p := (Partition{topic, number}); latest[p] == nil || r.Time.After(latest[p].Time) {
+				if p := (Partition{Topic: topic, Partition: number}); latest[p] == nil || r.Time.After(latest[p].Time) {
 					latest[p] = &reports[i]
 				}
 			}

@@ -2,8 +2,15 @@ package link
 
 import (
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/groupoffsets"
 	"github.com/troupe-broker/troupe/actors/invariant"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // fakeLink returns a link whose target has the topic a.
@@ -43,22 +50,31 @@ func TestAGroupThatTheSourceDoesNotListKeepsItsCopiedOffsets(t *testing.T) {
 	ctx, unlock, err := l.store.Lock(t.Context())
 	noError(t, err)
 	defer unlock()
-	copied, err := l.target.topic(ctx, "a")
+	copied, err := l.target.Topic(ctx, "a")
 	noError(t, err)
-	at := positions{0: {Offset: 1}}
-	noError(t, l.target.commit(ctx, "g", copied, at))
-	onTarget := func() map[string]*group {
-		groups, err := l.target.groups(ctx, nil, l.wantsGroup)
+	at := clusterapi.Positions{0: {Offset: 1}}
+	noError(t, l.target.Commit(ctx, "g", copied, at))
+	onTarget := func() map[string]*clusterapi.Group {
+		groups, err := l.target.Groups(ctx, nil, l.wantsGroup)
 		noError(t, err)
 		return groups
 	}
-	for _, want := range []positions{at, nil} {
-		g := &groupTopic{group: &group{name: "g"}}
-		g.target = at
-		g.positionDecision = positionDecision{state: Copied, follow: true, want: want}
+	for _, want := range []clusterapi.Positions{at, nil} {
+		g := &groupTopic{group: &clusterapi.Group{Name: "g"}}
+		g.Target = at
+		g.Decision = groupoffsets.Decision{State: Copied, Follow: true, Want: want}
 		l.deleteGroups(ctx, []*groupTopic{g}, onTarget())
 		if kept := onTarget()["g"] != nil; kept != (want != nil) {
 			t.Fatalf("with the offsets %v on the source, the group is kept: %v", want, kept)
 		}
 	}
+}
+
+func fakeCluster(t *testing.T) *clusterapi.Cluster {
+	fake := kfake.MustCluster(kfake.Ports(testkit.Port(t)), kfake.SeedTopics(1, "a", "b"))
+	t.Cleanup(fake.Close)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.MetadataMinAge(10*time.Millisecond))
+	noError(t, err)
+	t.Cleanup(cl.Close)
+	return clusterapi.New("fake", cl)
 }

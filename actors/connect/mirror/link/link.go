@@ -9,7 +9,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
 )
+
+// Partition is a partition of a topic.
+type Partition = clusterapi.Partition
 
 // Part is a set of the things that Sync copies.
 type Part uint8
@@ -76,7 +81,7 @@ type Link struct {
 }
 
 // route is a direction in which records are copied or compared.
-type route struct{ source, target *cluster }
+type route struct{ source, target *clusterapi.Cluster }
 
 // ErrWrongCluster means that the source is not the cluster that the link was created for, or is the target.
 var ErrWrongCluster = errors.New("wrong cluster")
@@ -100,7 +105,7 @@ func Open(ctx context.Context, cfg Config) (*Link, error) {
 		return nil, err
 	}
 	return &Link{
-		Config: cfg, route: route{newCluster("source", cfg.Source), newCluster("target", cfg.Target)},
+		Config: cfg, route: route{clusterapi.New("source", cfg.Source), clusterapi.New("target", cfg.Target)},
 		store: store, refusals: map[[2]string]error{},
 	}, nil
 }
@@ -120,9 +125,9 @@ func (l *Link) Bind(ctx context.Context) error {
 	return l.bind(ctx, source, target)
 }
 
-func (l *Link) bind(ctx context.Context, source, target *metadata) error {
+func (l *Link) bind(ctx context.Context, source, target *clusterapi.Metadata) error {
 	foreign := map[string]any{}
-	for name := range target.topics {
+	for name := range target.Topics {
 		if !Internal(name) {
 			foreign[keyForeign+name] = true
 		}
@@ -130,9 +135,9 @@ func (l *Link) bind(ctx context.Context, source, target *metadata) error {
 	if err := l.store.Put(ctx, foreign); err != nil {
 		return err
 	}
-	h := header{Version: stateVersion, Source: source.id}
-	for _, t := range source.topics {
-		if id := idText(t.id); id != "" && (len(h.TopicIDs) < 100 || Internal(t.name)) {
+	h := header{Version: stateVersion, Source: source.ID}
+	for _, t := range source.Topics {
+		if id := idText(t.ID); id != "" && (len(h.TopicIDs) < 100 || Internal(t.Name)) {
 			h.TopicIDs = append(h.TopicIDs, id)
 		}
 	}
@@ -140,33 +145,33 @@ func (l *Link) bind(ctx context.Context, source, target *metadata) error {
 }
 
 // metadata refreshes the state and lists the topics of both clusters, which must be the expected ones.
-func (l *Link) metadata(ctx context.Context) (source, target *metadata, err error) {
+func (l *Link) metadata(ctx context.Context) (source, target *clusterapi.Metadata, err error) {
 	if l.Source == nil {
 		return nil, nil, ErrNoSource
 	}
 	if err = l.store.Refresh(ctx); err != nil {
 		return nil, nil, err
 	}
-	if target, err = l.target.metadata(ctx, nil); err != nil {
+	if target, err = l.target.Metadata(ctx, nil); err != nil {
 		return nil, nil, err
 	}
-	if source, err = l.source.metadata(ctx, nil); err != nil {
+	if source, err = l.source.Metadata(ctx, nil); err != nil {
 		return nil, nil, err
 	}
 	if err = l.checkBinding(source); err != nil {
 		return nil, nil, err
 	}
 	renames := l.Remote("topic") != "topic" // as in MirrorMaker 2, such copies can be in the same cluster
-	if !renames && source.id == target.id && slices.Equal(source.addresses, target.addresses) {
-		return nil, nil, fmt.Errorf("%w: source and target are the same cluster, %s", ErrWrongCluster, source.id)
+	if !renames && source.ID == target.ID && slices.Equal(source.Addresses, target.Addresses) {
+		return nil, nil, fmt.Errorf("%w: source and target are the same cluster, %s", ErrWrongCluster, source.ID)
 	}
 	return source, target, nil
 }
 
-func (l *Link) checkBinding(source *metadata) error {
-	if bound := l.store.SourceID(); bound != "" && bound != source.id {
+func (l *Link) checkBinding(source *clusterapi.Metadata) error {
+	if bound := l.store.SourceID(); bound != "" && bound != source.ID {
 		return fmt.Errorf("%w: the source is cluster %s, but topic %s on the target belongs to cluster %s",
-			ErrWrongCluster, source.id, StateTopic(l.Alias), bound)
+			ErrWrongCluster, source.ID, StateTopic(l.Alias), bound)
 	}
 	return nil
 }

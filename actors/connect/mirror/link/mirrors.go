@@ -21,10 +21,10 @@ type TopicState struct {
 func (p *pair) state(follows bool) TopicState {
 	s := TopicState{Follows: follows, Promoted: p.relation == transferred}
 	if p.source != nil {
-		s.Partitions, s.Recreated = len(p.source.leaders), p.relation == orphaned
+		s.Partitions, s.Recreated = len(p.source.Leaders), p.relation == orphaned
 	}
 	if p.target != nil && (follows || s.Promoted || p.relation == orphaned) {
-		s.CopyID, s.CopyPartitions = idText(p.target.id), len(p.target.leaders)
+		s.CopyID, s.CopyPartitions = idText(p.target.ID), len(p.target.Leaders)
 	}
 	return s
 }
@@ -51,7 +51,7 @@ func (l *Link) States(ctx context.Context) (_ map[string]TopicState, err error) 
 
 // CheckSource returns ErrWrongCluster if the link belongs to another source. It lists no topics, and changes nothing.
 func (l *Link) CheckSource(ctx context.Context) error {
-	m, err := l.source.metadata(ctx, []string{})
+	m, err := l.source.Metadata(ctx, []string{})
 	if err != nil {
 		return err
 	}
@@ -65,9 +65,9 @@ func (l *Link) CheckMarks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range v.target.topics {
-		if t.err != nil && !errors.Is(t.err, kerr.TopicAuthorizationFailed) {
-			return fmt.Errorf("topic %s: %w", t.name, t.err)
+	for _, t := range v.target.Topics {
+		if t.Err != nil && !errors.Is(t.Err, kerr.TopicAuthorizationFailed) {
+			return fmt.Errorf("topic %s: %w", t.Name, t.Err)
 		}
 	}
 	return nil

@@ -3,11 +3,14 @@ package link
 import (
 	"context"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 )
 
 // eachOther passes the state of the target's other links to f, as far as the client may read it.
-func (l *Link) eachOther(ctx context.Context, target *metadata, f func(*Store)) error {
-	for name := range target.topics {
+func (l *Link) eachOther(ctx context.Context, target *clusterapi.Metadata, f func(*Store)) error {
+	for name := range target.Topics {
 		alias, ok := AliasOf(name)
 		if !ok || alias == l.Alias {
 			continue
@@ -28,7 +31,7 @@ func (l *Link) neededByOthers(ctx context.Context, kind Kind, target map[string]
 	if len(target) == 0 {
 		return out, nil
 	}
-	m, err := l.target.metadata(ctx, nil)
+	m, err := l.target.Metadata(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +48,7 @@ func neededPrefix(kind Kind) string { return keyNeeded + string(kind) + "/" }
 // recordNeeds stores the source's values of a kind, which other links then leave on the target.
 func (l *Link) recordNeeds(ctx context.Context, kind Kind, source map[string]string) error {
 	records := map[string]any{}
-	for _, name := range slices.Concat(l.store.Names(neededPrefix(kind)), sortedKeys(source)) {
+	for _, name := range slices.Concat(l.store.Names(neededPrefix(kind)), collect.SortedKeys(source)) {
 		records[neededPrefix(kind)+name] = nil
 		if source[name] != "" {
 			records[neededPrefix(kind)+name] = source[name]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
@@ -50,7 +51,7 @@ const unconfirmed = "?"
 
 func (l *Link) syncTable(ctx context.Context, t table, apply bool) (out Items, _ error) {
 	prefix, records := keyOwned+string(t.kind)+"/", map[string]any{}
-	all, replaced := union(sortedKeys(t.source), l.store.Names(prefix)), map[string]string{}
+	all, replaced := collect.Union(collect.SortedKeys(t.source), l.store.Names(prefix)), map[string]string{}
 	for _, name := range all {
 		if has := t.target[name]; has != "" && has != t.source[name] {
 			replaced[name] = has
@@ -135,7 +136,7 @@ func (l *Link) inService() bool {
 func eachName(f func(name string) error) func([]string) map[string]error {
 	return func(names []string) map[string]error {
 		out := map[string]error{}
-		for i, err := range parallel(names, f) {
+		for i, err := range collect.Parallel(names, f) {
 			out[names[i]] = err
 		}
 		return out

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/logpair"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -56,14 +58,14 @@ func (l *Link) Progress(ctx context.Context, topics []string, deep bool,
 		}
 	}
 	lanes, sizes := l.lanes(ctx, pairs), l.sourceSizes(ctx)
-	for i, found := range parallel(lanes, func(n *lane) Items { return l.inspect(ctx, n, deep) }) {
+	for i, found := range collect.Parallel(lanes, func(n *lane) Items { return l.inspect(ctx, n, deep) }) {
 		n := lanes[i]
-		p := PartitionProgress{n.from.key(), n.pair.phase(), n.source.start, n.source.stable, n.source.end,
-			n.target.end, sizes[n.from.key()], n.err}
+		p := PartitionProgress{n.SourceLog.Key(), n.pair.phase(), n.Source.Start, n.Source.Stable, n.Source.End,
+			n.Target.End, sizes[n.SourceLog.Key()], n.Err}
 		if p.Phase != Following {
-			p.Copied = n.pair.transfer.end(n.from.partition)
+			p.Copied = n.pair.transfer.end(n.SourceLog.Partition)
 		}
-		if n.err != nil && !errors.Is(n.err, ErrDiverged) {
+		if n.Err != nil && !errors.Is(n.Err, ErrDiverged) {
 			p.Start, p.Stable, p.End = -1, -1, -1
 		}
 		out, items = append(out, p), append(items, found...)
@@ -80,15 +82,15 @@ func (p *pair) phase() Phase {
 
 func (l *Link) inspect(ctx context.Context, n *lane, deep bool) (out Items) {
 	phase := n.pair.phase()
-	if n.err == nil && phase == Following && (deep || n.source.end < n.target.end) {
-		n.err = n.divergence(ctx)
+	if n.Err == nil && phase == Following && (deep || n.Source.End < n.Target.End) {
+		n.Err = n.Divergence(ctx)
 	}
-	if n.err != nil {
-		return Items{n.problem(n.err)}
+	if n.Err != nil {
+		return Items{n.problem(n.Err)}
 	}
 	var lost loss
-	if l.store.Get(partitionKey(keyLost, n.from.key()), &lost) && n.to.topic != nil &&
-		lost.TopicID == idText(n.to.topic.id) {
+	if l.store.Get(partitionKey(keyLost, n.SourceLog.Key()), &lost) && n.TargetLog.Topic != nil &&
+		lost.TopicID == idText(n.TargetLog.Topic.ID) {
 		out = Items{n.item(Changed, "the source deleted offsets %d to %d before they were copied", lost.From,
 			lost.To-1)}
 	}
@@ -103,36 +105,36 @@ func (l *Link) inspect(ctx context.Context, n *lane, deep bool) (out Items) {
 }
 
 func (n *lane) lateWrites(common int64) Items {
-	if n.source.end <= common {
+	if n.Source.End <= common {
 		return nil
 	}
 	when := "were written to the source after the cutover"
-	if idText(n.from.topic.id) != n.pair.transfer.SourceID {
+	if idText(n.SourceLog.Topic.ID) != n.pair.transfer.SourceID {
 		when = "were written to a new source topic of this name after the cutover"
 	} else if n.pair.transfer.Failover {
 		when = "of the source were not copied before the failover"
 	}
-	return Items{n.item(Failed, "offsets %d to %d %s, and are not on the target", common, n.source.end-1, when)}
+	return Items{n.item(Failed, "offsets %d to %d %s, and are not on the target", common, n.Source.End-1, when)}
 }
 
 // commonEnd returns the offset up to which the logs of a transferred partition agree. It can be after the stored one,
 // because a copier may have appended between that record and the promotion.
 func (n *lane) commonEnd(ctx context.Context) (int64, error) {
-	if idText(n.from.topic.id) != n.pair.transfer.SourceID {
+	if idText(n.SourceLog.Topic.ID) != n.pair.transfer.SourceID {
 		return 0, nil
 	}
-	end := min(n.pair.transfer.end(n.from.partition), n.source.end)
-	if n.to.topic == nil || n.source.end == end {
+	end := min(n.pair.transfer.end(n.SourceLog.Partition), n.Source.End)
+	if n.TargetLog.Topic == nil || n.Source.End == end {
 		return end, nil
 	}
-	source, target := n.from.read(end, n.source.end), n.to.read(end, n.target.end)
+	source, target := n.SourceLog.Read(end, n.Source.End), n.TargetLog.Read(end, n.Target.End)
 	for {
 		var b record.Batch
-		a, err := source.next(ctx)
+		a, err := source.Next(ctx)
 		if a != nil {
-			b, err = target.next(ctx)
+			b, err = target.Next(ctx)
 		}
-		if b == nil || compareBatches(a, b) != identical {
+		if b == nil || logpair.CompareBatches(a, b) != logpair.Identical {
 			return end, err
 		}
 		end = a.NextOffset()
@@ -145,15 +147,15 @@ func (l *Link) targetProgress(ctx context.Context, names []string) (out []Partit
 		return nil, err
 	}
 	pairs := v.in(following, transferred)
-	ends := l.target.bounds(ctx, targets(pairs))
+	ends := l.target.Bounds(ctx, targets(pairs))
 	for _, p := range pairs {
-		for i := range int32(len(p.target.leaders)) {
-			b := ends[Partition{p.remote, i}]
+		for i := range int32(len(p.target.Leaders)) {
+			b := ends[Partition{Topic: p.remote, Partition: i}]
 			if p.phase() != Following {
-				b.end = p.transfer.end(i)
+				b.End = p.transfer.end(i)
 			}
-			out = append(out, PartitionProgress{Partition{p.name, i}, p.phase(), -1, -1, -1, b.end, 0,
-				cmp.Or(b.err, ErrNoSource)})
+			out = append(out, PartitionProgress{Partition{Topic: p.name, Partition: i}, p.phase(), -1, -1, -1, b.End, 0,
+				cmp.Or(b.Err, ErrNoSource)})
 		}
 	}
 	return out, nil

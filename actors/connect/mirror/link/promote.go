@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/logpair"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -18,7 +21,7 @@ func (l *Link) promote(ctx context.Context, pairs []*pair, applications []string
 	moved := application{namesOf(pairs)}
 	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return p.phase() == CutOver })
 	fresh := slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return p.phase() != Following })
-	producers, err := l.target.producers(ctx, targets(fresh))
+	producers, err := l.target.Producers(ctx, targets(fresh))
 	if err == nil && len(fresh) > 0 {
 		err = l.reserve(ctx, producers)
 	}
@@ -38,10 +41,10 @@ func (l *Link) promote(ctx context.Context, pairs []*pair, applications []string
 		marks[p.remote] = ""
 		records[keyTopic+p.name] = p.transfer
 	}
-	if err := l.target.setMarks(ctx, marks); err != nil {
+	if err := l.target.SetMarks(ctx, marks); err != nil {
 		return nil, err
 	}
-	aborted, err := l.target.abortMirrored(ctx, targets(pairs))
+	aborted, err := abortMirrored(ctx, l.target, targets(pairs))
 	if err != nil {
 		return nil, err
 	}
@@ -55,36 +58,36 @@ func (l *Link) promote(ctx context.Context, pairs []*pair, applications []string
 
 // recordPromotion stores the state of copies before producers can change it.
 func (l *Link) recordPromotion(ctx context.Context, fresh []*pair, failover bool) error {
-	topics := map[string]*topic{}
+	topics := map[string]*clusterapi.Topic{}
 	for _, p := range fresh {
 		topics[p.remote] = p.target
 	}
-	if err := l.target.describe(ctx, topics); err != nil {
+	if err := l.target.Describe(ctx, topics); err != nil {
 		return err
 	}
-	ends, records := l.target.bounds(ctx, targets(fresh)), map[string]any{}
+	ends, records := l.target.Bounds(ctx, targets(fresh)), map[string]any{}
 	for _, p := range fresh {
 		_, id, ours := parseMark(l.Alias, p.target)
-		open := p.target.err == nil && p.target.settings.value(record.MirrorSource) == ""
-		if open && p.transfer.Phase == Promoting && p.transfer.TargetID == idText(p.target.id) {
+		open := p.target.Err == nil && p.target.Settings.Value(record.MirrorSource) == ""
+		if open && p.transfer.Phase == Promoting && p.transfer.TargetID == idText(p.target.ID) {
 			continue // the request of an interrupted promotion took effect late; the state before it is stored
 		} else if !ours {
 			return fmt.Errorf("topic %s has just changed on the target; repeat the command", p.remote)
 		}
-		p.transfer = Transfer{Phase: Promoting, Time: time.Now().UTC(), SourceID: id, TargetID: idText(p.target.id)}
+		p.transfer = Transfer{Phase: Promoting, Time: time.Now().UTC(), SourceID: id, TargetID: idText(p.target.ID)}
 		p.transfer.Failover, p.transfer.Settings = failover, map[string]string{}
-		for _, s := range p.target.settings {
-			if s.explicit() {
-				p.transfer.Settings[s.key] = s.value
+		for _, s := range p.target.Settings {
+			if s.Explicit() {
+				p.transfer.Settings[s.Key] = s.Value
 			}
 		}
-		for i := range int32(len(p.target.leaders)) {
-			b := ends[Partition{p.remote, i}]
-			p.transfer.Ends = append(p.transfer.Ends, b.end)
-			if b.err != nil {
-				return fmt.Errorf("topic %s, partition %d: %w", p.remote, i, b.err)
+		for i := range int32(len(p.target.Leaders)) {
+			b := ends[Partition{Topic: p.remote, Partition: i}]
+			p.transfer.Ends = append(p.transfer.Ends, b.End)
+			if b.Err != nil {
+				return fmt.Errorf("topic %s, partition %d: %w", p.remote, i, b.Err)
 			}
-			records[partitionKey(keyRollback, Partition{p.name, i})] = nil
+			records[partitionKey(keyRollback, Partition{Topic: p.name, Partition: i})] = nil
 		}
 		records[keyTopic+p.name] = p.transfer
 	}
@@ -138,11 +141,13 @@ func (l *Link) Failover(ctx context.Context, m Move) (Outcome, error) {
 // lastPositions writes the positions that Sync last saw on the source.
 func (l *Link) lastPositions(ctx context.Context, v *view, out *Outcome) error {
 	recorded := l.recordedTopics()
-	groups, err := l.target.groups(ctx, sortedKeys(recorded), func(name string) bool { return recorded[name] != nil })
+	groups, err := l.target.Groups(ctx, collect.SortedKeys(recorded), func(name string) bool {
+		return recorded[name] != nil
+	})
 	if err != nil {
 		return err
 	}
-	ends := l.target.bounds(ctx, targets(v.in(following)))
+	ends := l.target.Bounds(ctx, targets(v.in(following)))
 	var work []*groupTopic
 	for _, key := range l.store.Names(keyPosition) {
 		topic, name, _ := strings.Cut(key, "/")
@@ -151,29 +156,29 @@ func (l *Link) lastPositions(ctx context.Context, v *view, out *Outcome) error {
 			continue
 		}
 		g := &groupTopic{group: target, pair: p}
-		g.record, g.target, g.active = l.positionRecord(p, name), target.topics[p.remote], target.active()
-		for i := range int32(len(p.target.leaders)) {
-			b := ends[Partition{p.remote, i}]
-			copied := log{l.target, p.target, i}
-			g.lanes = append(g.lanes, &logPair{to: copied, source: b, target: b, err: b.err})
+		g.Record, g.Target, g.Active = l.positionRecord(p, name), target.Topics[p.remote], target.Active()
+		for i := range int32(len(p.target.Leaders)) {
+			b := ends[Partition{Topic: p.remote, Partition: i}]
+			copied := clusterapi.Log{Cluster: l.target, Topic: p.target, Partition: i}
+			g.Partitions = append(g.Partitions, &logpair.Logs{TargetLog: copied, Source: b, Target: b, Err: b.Err})
 		}
-		g.source = g.record.Source
-		if target.err != nil {
-			return fmt.Errorf("group %s: %w", name, target.err)
+		g.Source = g.Record.Source
+		if target.Err != nil {
+			return fmt.Errorf("group %s: %w", name, target.Err)
 		}
-		g.positionDecision = g.decide()
+		g.Decision = g.Decide()
 		l.limitRewind(g, true)
-		if g.follow {
+		if g.Follow {
 			work = append(work, g)
 		}
 	}
 	err = l.writePositions(ctx, work, true)
 	for _, g := range work {
-		out.Groups = union(out.Groups, []string{g.group.name})
-		if g.state != Copied && g.state != Changed && err == nil {
-			err = fmt.Errorf("group %s: %s", g.group.name, g.reason)
-		} else if !maps.Equal(g.want, g.source) {
-			out.Items = append(out.Items, item(KindGroup, g.group.name).with(Changed,
+		out.Groups = collect.Union(out.Groups, []string{g.group.Name})
+		if g.State != Copied && g.State != Changed && err == nil {
+			err = fmt.Errorf("group %s: %s", g.group.Name, g.Reason)
+		} else if !maps.Equal(g.Want, g.Source) {
+			out.Items = append(out.Items, item(KindGroup, g.group.Name).with(Changed,
 				"topic %s: it was ahead of the copy, and resumes at its end", g.pair.name))
 		}
 	}
@@ -188,12 +193,12 @@ func (l *Link) CopyAgain(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	names := sortedKeys(l.store.Transfers())
-	target, err := l.target.metadata(ctx, append([]string{}, l.remotes(names)...))
+	names := collect.SortedKeys(l.store.Transfers())
+	target, err := l.target.Metadata(ctx, append([]string{}, l.remotes(names)...))
 	if err != nil {
 		return err
 	}
-	exists := func(name string) bool { return target.topics[l.Remote(name)] != nil }
+	exists := func(name string) bool { return target.Topics[l.Remote(name)] != nil }
 	records := map[string]any{}
 	for _, name := range slices.DeleteFunc(names, exists) {
 		records[keyTopic+name] = nil

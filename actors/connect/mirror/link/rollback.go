@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/replay"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/invariant"
 )
@@ -118,14 +120,14 @@ func (r *rollback) observe(ctx context.Context) (err error) {
 	}
 	r.pairs = nil
 	for _, name := range r.topics {
-		p := cmp.Or(r.view.pairs[name], &pair{name: name, remote: name, target: r.view.target.topics[name]})
+		p := cmp.Or(r.view.pairs[name], &pair{name: name, remote: name, target: r.view.target.Topics[name]})
 		if p.target == nil || p.relation == clashing {
 			return fmt.Errorf("topic %s was just created or deleted; repeat the rollback", name)
 		}
 		r.pairs = append(r.pairs, p)
 	}
-	r.state, err = r.target.activity(ctx, targets(r.pairs), r.groups, func(string) bool { return true })
-	r.out.Topics, r.out.Groups = namesOf(r.pairs), append([]string{}, sortedKeys(r.state.groups)...)
+	r.state, err = observeActivity(ctx, r.target, targets(r.pairs), r.groups, func(string) bool { return true })
+	r.out.Topics, r.out.Groups = namesOf(r.pairs), append([]string{}, collect.SortedKeys(r.state.groups)...)
 	return err
 }
 
@@ -155,18 +157,18 @@ func (r *rollback) check(ctx context.Context) error {
 		sleep.For(ctx, r.Still-time.Since(before.time))
 	}
 	err = r.observe(ctx)
-	r.out.report(r.Move, r.notes, topics, groups, checked, r.running(r.state.since(before, r.target.name)))
+	r.out.report(r.Move, r.notes, topics, groups, checked, r.running(r.state.since(before, r.target.Name)))
 	return err
 }
 
 func (r *rollback) checkTopics(ctx context.Context) (out Items, _ error) {
-	source, err := r.source.metadata(ctx, append([]string{}, r.topics...))
+	source, err := r.source.Metadata(ctx, append([]string{}, r.topics...))
 	if err != nil {
 		return nil, err
 	}
 	var existing []*pair
 	for _, p := range r.pairs {
-		switch t := source.topics[p.name]; {
+		switch t := source.Topics[p.name]; {
 		case p.err() != nil:
 			return nil, fmt.Errorf("topic %s: %w", p.name, p.err())
 		case p.source == nil || t == nil:
@@ -174,9 +176,9 @@ func (r *rollback) checkTopics(ctx context.Context) (out Items, _ error) {
 			if err := r.createOnSource(ctx, p, true); err != nil {
 				return nil, err
 			}
-		case idText(p.target.id) != p.transfer.TargetID:
+		case idText(p.target.ID) != p.transfer.TargetID:
 			return nil, fmt.Errorf("topic %s: %s", p.name, recreatedOnTarget)
-		case t.denies(kmsg.ACLOperationWrite):
+		case t.Denies(kmsg.ACLOperationWrite):
 			out = append(out, p.item().with(Failed, "no WRITE permission on the source"))
 		default:
 			if err := r.checkLimits(ctx, p, "source"); err != nil {
@@ -186,7 +188,8 @@ func (r *rollback) checkTopics(ctx context.Context) (out Items, _ error) {
 		}
 	}
 	lanes := r.lanes(ctx, existing)
-	return append(out, slices.Concat(parallel(lanes, func(n *lane) Items { return r.checkLane(ctx, n) })...)...), nil
+	found := collect.Parallel(lanes, func(n *lane) Items { return r.checkLane(ctx, n) })
+	return append(out, slices.Concat(found...)...), nil
 }
 
 func (r *rollback) checkLane(ctx context.Context, n *lane) Items {
@@ -201,17 +204,17 @@ func (r *rollback) checkLane(ctx context.Context, n *lane) Items {
 }
 
 // onlyInSourceLog reports the source's records that the target lacks.
-func (r *rollback) onlyInSourceLog(n *lane, state replay) Items {
+func (r *rollback) onlyInSourceLog(n *lane, state replay.Progress) Items {
 	switch {
-	case r.exact && !state.Truncated && state.Common < n.source.end:
+	case r.exact && !state.Truncated && state.Common < n.Source.End:
 		return Items{n.item(Changed, "offsets %d to %d of the source are not on the target, and are set aside "+
-			"(troupe cluster set-aside)", state.Common, n.source.end-1)}
+			"(troupe cluster set-aside)", state.Common, n.Source.End-1)}
 	case !r.exact && state.Common < state.Base:
 		return Items{n.item(Failed, "offsets %d to %d of the source are not on the target; they would stay before the "+
 			"returned records, and groups that have read on would skip them", state.Common, state.Base-1)}
-	case !r.exact && n.source.start < min(n.target.start, state.Common):
+	case !r.exact && n.Source.Start < min(n.Target.Start, state.Common):
 		return Items{n.item(LeftOut, "offsets %d to %d were deleted on the target, but stay on the source",
-			n.source.start, min(n.target.start, state.Common)-1)}
+			n.Source.Start, min(n.Target.Start, state.Common)-1)}
 	}
 	return nil
 }
@@ -222,7 +225,7 @@ func (r *rollback) freeze(ctx context.Context) error {
 	records, marks := map[string]any{}, map[string]string{}
 	for _, p := range r.pairs {
 		if p.source == nil {
-			p.transfer = Transfer{Time: time.Now().UTC(), TargetID: idText(p.target.id)}
+			p.transfer = Transfer{Time: time.Now().UTC(), TargetID: idText(p.target.ID)}
 		}
 		p.transfer.Phase = RollingBack
 		records[keyTopic+p.name] = p.transfer
@@ -236,7 +239,7 @@ func (r *rollback) freeze(ctx context.Context) error {
 		}
 		marks[p.name] = mark(r.Alias, p.source)
 	}
-	if err := r.target.setMarks(ctx, marks); err != nil {
+	if err := r.target.SetMarks(ctx, marks); err != nil {
 		return err
 	}
 	sleep.For(ctx, pollInterval) // for writes that a leader has just accepted; finish detects any that take longer
@@ -255,23 +258,23 @@ func (r *rollback) freeze(ctx context.Context) error {
 func (r *rollback) thaw(ctx context.Context) error {
 	marks := map[string]string{}
 	for at, b := range r.state.ends {
-		if p := r.view.pairs[at.Topic]; b.stable < b.end && p != nil && p.phase() == RollingBack && p.marked(r.Alias) {
+		if p := r.view.pairs[at.Topic]; b.Stable < b.End && p != nil && p.phase() == RollingBack && p.marked(r.Alias) {
 			marks[p.name] = ""
 		}
 	}
 	if len(marks) == 0 || r.DryRun {
 		return nil
 	}
-	return r.target.setMarks(ctx, marks)
+	return r.target.SetMarks(ctx, marks)
 }
 
 // finish hands the topics to the source. A copy that is identical to its source follows it again.
 func (r *rollback) finish(ctx context.Context) error {
 	r.require(ctx, stageReturned, "handing topics to the source")
 	records, marks := r.positions, map[string]string{}
-	ends := r.target.bounds(ctx, targets(r.pairs))
+	ends := r.target.Bounds(ctx, targets(r.pairs))
 	for p, b := range ends {
-		if b.err != nil || b.end != r.state.ends[p].end {
+		if b.Err != nil || b.End != r.state.ends[p].End {
 			return fmt.Errorf("partition %d of topic %s has changed on the target; repeat the rollback", p.Partition,
 				p.Topic)
 		}
@@ -282,17 +285,17 @@ func (r *rollback) finish(ctx context.Context) error {
 	}
 	err := r.store.commit(ctx, records)
 	if err == nil && r.exact {
-		err = r.source.setMarks(ctx, marks)
+		err = r.source.SetMarks(ctx, marks)
 	}
 	if err != nil {
 		return err
 	}
 	for _, p := range r.pairs {
 		written := !p.original()
-		for i := range int32(len(p.target.leaders)) {
-			var state replay
-			r.store.Get(partitionKey(keyRollback, Partition{p.name, i}), &state)
-			written = written || state.Common != ends[Partition{p.name, i}].end
+		for i := range int32(len(p.target.Leaders)) {
+			var state replay.Progress
+			r.store.Get(partitionKey(keyRollback, Partition{Topic: p.name, Partition: i}), &state)
+			written = written || state.Common != ends[Partition{Topic: p.name, Partition: i}].End
 		}
 		p.transfer.Phase = RolledBack
 		records[keyTopic+p.name] = p.transfer

@@ -5,37 +5,42 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/groupoffsets"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/replay"
 )
 
 // returning lists the positions that the source lacks. In each groupTopic, group is the one on the target.
 func (r *rollback) returning(ctx context.Context) (out []*groupTopic, items Items, _ error) {
-	names := sortedKeys(r.state.groups)
-	source, err := r.source.groups(ctx, names, func(string) bool { return true })
+	names := collect.SortedKeys(r.state.groups)
+	source, err := r.source.Groups(ctx, names, func(string) bool { return true })
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, name := range names {
 		g, old := r.state.groups[name], source[name]
-		for _, topic := range sortedKeys(g.topics) {
+		for _, topic := range collect.SortedKeys(g.Topics) {
 			p, returns := r.view.pairs[topic], slices.Contains(r.topics, topic)
 			switch {
-			case returns && (p == nil || p.transfer.Returned), r.view.target.topics[topic] == nil,
+			case returns && (p == nil || p.transfer.Returned), r.view.target.Topics[topic] == nil,
 				p != nil && p.phase() == RolledBack:
 				continue
 			case !returns && (p == nil || p.relation != following):
-				items = append(items, g.item().with(Failed, "it reads topic %s, which stays on the target", topic))
+				items = append(items, groupItem(g).with(Failed, "it reads topic %s, which stays on the target", topic))
 				continue
 			}
 			one := &groupTopic{group: g, pair: p}
-			one.source, one.target, one.record = old.topics[topic], g.topics[topic], r.positionRecord(p, name)
-			one.moved = len(one.record.Written) == 0 || !maps.Equal(one.record.Written[0], one.target)
+			one.Source, one.Target, one.Record = old.Topics[topic], g.Topics[topic], r.positionRecord(p, name)
+			one.Moved = len(one.Record.Written) == 0 || !maps.Equal(one.Record.Written[0], one.Target)
 			// The link writes no position after the end of the copy, so such a record is of an interrupted rollback.
-			one.moved = one.moved || p.phase() == RollingBack && p.transfer.passedBy(one.target)
+			one.Moved = one.Moved || p.phase() == RollingBack && p.transfer.passedBy(one.Target)
 			// If it has not run on the target, the source's positions stand.
-			one.follow = one.moved || len(one.source) == 0 ||
-				returns && (r.exact && !maps.Equal(one.source, one.target) || p.transfer.passedBy(one.source))
+			one.Follow = one.Moved || len(one.Source) == 0 ||
+				returns && (r.exact && !maps.Equal(one.Source, one.Target) || p.transfer.passedBy(one.Source))
 			out = append(out, one)
-			if one.follow {
+			if one.Follow {
 				items = append(items, r.obstacles(ctx, one, old)...)
 			}
 		}
@@ -45,51 +50,52 @@ func (r *rollback) returning(ctx context.Context) (out []*groupTopic, items Item
 }
 
 // passedBy reports whether a position is after the end of the copy, where the returned records will be.
-func (t Transfer) passedBy(all positions) bool {
-	return slices.ContainsFunc(sortedKeys(all), func(p int32) bool { return all[p].Offset > t.end(p) })
+func (t Transfer) passedBy(all clusterapi.Positions) bool {
+	return slices.ContainsFunc(collect.SortedKeys(all), func(p int32) bool { return all[p].Offset > t.end(p) })
 }
 
 // obstacles reports why the source's group cannot take the target's positions.
-func (r *rollback) obstacles(ctx context.Context, g *groupTopic, old *group) Items {
-	switch i := g.group.item(); {
-	case old.err != nil:
-		return Items{i.orFailed(old.err)}
-	case old.membership == membersUnknown:
-		return Items{old.members(r.source.name)}
-	case old.active():
+func (r *rollback) obstacles(ctx context.Context, g *groupTopic, old *clusterapi.Group) Items {
+	switch i := groupItem(g.group); {
+	case old.Err != nil:
+		return Items{i.orFailed(old.Err)}
+	case old.Membership == clusterapi.MembersUnknown:
+		return Items{membersItem(old, r.source.Name)}
+	case old.Active():
 		return Items{i.with(Pending, "its offsets cannot be set while it has members on the source")}
 	// An interrupted rollback may have set them, and a failover took them as they were last seen.
-	case !g.moved || g.pair.source == nil || g.pair.phase() == RollingBack || g.pair.transfer.Failover ||
-		maps.Equal(g.source, g.target):
+	case !g.Moved || g.pair.source == nil || g.pair.phase() == RollingBack || g.pair.transfer.Failover ||
+		maps.Equal(g.Source, g.Target):
 		return nil
 	}
-	facts := g.positionFacts
-	if facts.record.Share {
-		facts.lanes = logsOf(r.lanes(ctx, []*pair{g.pair}))
+	facts := g.Facts
+	if facts.Record.Share {
+		facts.Partitions = logsOf(r.lanes(ctx, []*pair{g.pair}))
 	}
-	if p, advanced := facts.advanced(); advanced {
-		return Items{g.group.item().with(Failed, "it has committed to topic %s on both clusters, and would lose the "+
-			"source's offsets: %s", g.pair.name, facts.compare(p))}
+	if p, advanced := facts.Advanced(); advanced {
+		return Items{groupItem(g.group).with(Failed,
+			"it has committed to topic %s on both clusters, and would lose the "+
+				"source's offsets: %s", g.pair.name, facts.Compare(p))}
 	}
 	return nil
 }
 
 // onlyOnSource returns the positions that the target lacks, which can be past the offset to which the source is
 // truncated. It reports those that were deleted on the target.
-func (r *rollback) onlyOnSource(source map[string]*group) (out []*groupTopic, deleted Items) {
-	for _, name := range sortedKeys(source) {
-		for topic, at := range source[name].topics {
-			p, known := r.view.pairs[topic], r.state.groups[name] != nil && r.state.groups[name].topics[topic] != nil
+func (r *rollback) onlyOnSource(source map[string]*clusterapi.Group) (out []*groupTopic, deleted Items) {
+	for _, name := range collect.SortedKeys(source) {
+		for topic, at := range source[name].Topics {
+			p, known := r.view.pairs[topic], r.state.groups[name] != nil && r.state.groups[name].Topics[topic] != nil
 			if known || !slices.Contains(r.topics, topic) || p == nil || p.transfer.Returned {
 				continue
 			}
 			if written := r.positionRecord(p, name).Written; len(written) > 0 && len(written[0]) > 0 {
-				deleted = append(deleted, source[name].item().with(LeftOut,
+				deleted = append(deleted, groupItem(source[name]).with(LeftOut,
 					"its offsets in topic %s were deleted on the target, but stay on the source", topic))
 			}
 			if r.exact || p.transfer.passedBy(at) {
 				one := &groupTopic{group: source[name], pair: p}
-				one.source, one.follow = at, true
+				one.Source, one.Follow = at, true
 				out = append(out, one)
 			}
 		}
@@ -105,27 +111,27 @@ func (r *rollback) returnPositions(ctx context.Context) (out Items, _ error) {
 		return nil, err
 	}
 	records := map[string]any{}
-	for i, err := range parallel(work, func(g *groupTopic) (err error) {
-		g.want = g.source
-		if !g.follow {
+	for i, err := range collect.Parallel(work, func(g *groupTopic) (err error) {
+		g.Want = g.Source
+		if !g.Follow {
 			return nil
 		}
-		g.want, err = r.translate(ctx, g)
-		if err != nil || maps.Equal(g.want, g.source) {
+		g.Want, err = r.translate(ctx, g)
+		if err != nil || maps.Equal(g.Want, g.Source) {
 			return err
 		}
-		return r.source.setPositions(ctx, g.group.name, g.group.share(), g.pair.source, nil, g.want)
+		return r.source.SetPositions(ctx, g.group.Name, g.group.Share(), g.pair.source, nil, g.Want)
 	}) {
 		if g := work[i]; err != nil {
-			out = append(out, g.group.item().orFailed(err))
+			out = append(out, groupItem(g.group).orFailed(err))
 		} else {
-			if g.follow && !g.moved && len(g.source) > 0 && !maps.Equal(g.want, g.source) {
-				out = append(out, g.group.item().with(Changed,
+			if g.Follow && !g.Moved && len(g.Source) > 0 && !maps.Equal(g.Want, g.Source) {
+				out = append(out, groupItem(g.group).with(Changed,
 					"topic %s: it moves back, so that it skips none of the returned records", g.pair.name))
 			}
-			records[g.key()] = positionRecord{
-				TopicID: idText(g.pair.target.id), Share: g.group.share(),
-				Source: g.want, Written: []positions{g.target},
+			records[g.key()] = groupoffsets.Record{
+				TopicID: idText(g.pair.target.ID), Share: g.group.Share(),
+				Source: g.Want, Written: []clusterapi.Positions{g.Target},
 			}
 		}
 	}
@@ -134,16 +140,17 @@ func (r *rollback) returnPositions(ctx context.Context) (out Items, _ error) {
 }
 
 // translate returns a group's positions in the source's offsets.
-func (r *rollback) translate(ctx context.Context, g *groupTopic) (positions, error) {
-	out, returns := positions{}, slices.Contains(r.topics, g.pair.name)
-	for _, partition := range union(sortedKeys(g.source), sortedKeys(g.target)) {
-		var state replay
+func (r *rollback) translate(ctx context.Context, g *groupTopic) (clusterapi.Positions, error) {
+	out, returns := clusterapi.Positions{}, slices.Contains(r.topics, g.pair.name)
+	for _, partition := range collect.Union(collect.SortedKeys(g.Source), collect.SortedKeys(g.Target)) {
+		var state replay.Progress
 		var err error
-		known := returns && r.store.Get(partitionKey(keyRollback, Partition{g.pair.name, partition}), &state)
-		old, onSource := g.source[partition]
-		at, onTarget := g.target[partition]
+		key := partitionKey(keyRollback, Partition{Topic: g.pair.name, Partition: partition})
+		known := returns && r.store.Get(key, &state)
+		old, onSource := g.Source[partition]
+		at, onTarget := g.Target[partition]
 		switch {
-		case onSource && (!onTarget || !g.moved):
+		case onSource && (!onTarget || !g.Moved):
 			at = old
 			if known && r.exact {
 				at.Offset = min(at.Offset, state.Common)
@@ -151,7 +158,8 @@ func (r *rollback) translate(ctx context.Context, g *groupTopic) (positions, err
 				at.Offset = min(at.Offset, state.Base)
 			}
 		case known && !r.exact:
-			at.Offset, err = state.translate(ctx, log{r.target, g.pair.target, partition}, at.Offset)
+			log := clusterapi.Log{Cluster: r.target, Topic: g.pair.target, Partition: partition}
+			at.Offset, err = state.Translate(ctx, log, at.Offset)
 		}
 		out[partition] = at
 		if err != nil {

@@ -7,22 +7,28 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/logpair"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/replay"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 // replayOf returns the stored progress of a partition's rollback, or that of one that begins now.
-func (r *rollback) replayOf(ctx context.Context, n *lane) (state replay, err error) {
-	if n.err != nil {
-		return state, n.err
+func (r *rollback) replayOf(ctx context.Context, n *lane) (state replay.Progress, err error) {
+	if n.Err != nil {
+		return state, n.Err
 	}
-	id := idText(n.from.topic.id)
-	if r.store.Get(partitionKey(keyRollback, n.from.key()), &state) && state.SourceID == id {
+	id := idText(n.SourceLog.Topic.ID)
+	if r.store.Get(partitionKey(keyRollback, n.SourceLog.Key()), &state) && state.SourceID == id {
 		return state, nil
 	}
-	state = replay{SourceID: id, Base: n.source.end, Offset: n.source.end, Producer: -1, Positions: map[int64]int64{}}
+	state = replay.Progress{
+		SourceID: id, Base: n.Source.End, Offset: n.Source.End, Producer: -1, Positions: map[int64]int64{},
+	}
 	state.Common, err = n.commonEnd(ctx)
 	state.From, state.To = state.Common, state.Common
-	if r.exact && state.Common < state.Base && n.from.topic.compacts() {
+	if r.exact && state.Common < state.Base && n.SourceLog.Topic.Compacts() {
 		state.From = 0 // any replica may have removed older records that those after Common replace
 	}
 	return state, err
@@ -35,45 +41,45 @@ func (r *rollback) returnRecords(ctx context.Context) (Items, error) {
 	if r.exact {
 		return r.failBack(ctx, pairs)
 	}
-	lanes := slices.DeleteFunc(r.lanes(ctx, pairs), func(n *lane) bool { return n.to.topic == nil })
+	lanes := slices.DeleteFunc(r.lanes(ctx, pairs), func(n *lane) bool { return n.TargetLog.Topic == nil })
 	var keys sync.Mutex
-	return slices.Concat(parallel(lanes, func(n *lane) Items {
+	return slices.Concat(collect.Parallel(lanes, func(n *lane) Items {
 		if items := r.checkLane(ctx, n).Accepting(r.Accept); len(items.Differences()) > 0 {
 			return items
 		}
-		p := &replayer{logPair: &n.logPair, keys: &keys}
-		p.acceptsForeign = func() bool { return r.Accept != nil && r.Accept(n.item(Failed, "")) }
-		p.save = func(ctx context.Context) error {
-			return r.store.commit(ctx, map[string]any{partitionKey(keyRollback, n.from.key()): p.replay})
+		p := &replay.Replayer{Logs: &n.Logs, Keys: &keys}
+		p.AcceptsForeign = func() bool { return r.Accept != nil && r.Accept(n.item(Failed, "")) }
+		p.Save = func(ctx context.Context) error {
+			return r.store.commit(ctx, map[string]any{partitionKey(keyRollback, n.SourceLog.Key()): p.Progress})
 		}
 		for _, g := range r.state.groups {
-			if at, ok := g.topics[n.pair.name][n.from.partition]; ok {
-				p.groupOffsets = append(p.groupOffsets, at.Offset)
+			if at, ok := g.Topics[n.pair.name][n.SourceLog.Partition]; ok {
+				p.GroupOffsets = append(p.GroupOffsets, at.Offset)
 			}
 		}
 		var err error
-		p.replay, err = r.replayOf(ctx, n)
+		p.Progress, err = r.replayOf(ctx, n)
 		if err == nil {
-			err = p.run(ctx)
+			err = p.Run(ctx)
 		}
 		if err != nil {
 			return Items{n.item(Failed, "%v", err)}
 		}
-		return n.replayNotes(p.replay)
+		return n.replayNotes(p.Progress)
 	})...), nil
 }
 
 // replayNotes are the differences that remain.
-func (n *lane) replayNotes(p replay) (out Items) {
+func (n *lane) replayNotes(p replay.Progress) (out Items) {
 	i := item(KindRecords, n.pair.name)
-	if p.Offset != n.target.end || p.Base != p.Common {
+	if p.Offset != n.Target.End || p.Base != p.Common {
 		out = append(out, i.with(Changed, "the returned records have other offsets on the source; groups are "+
 			"translated, but discard offsets stored elsewhere, such as the local state of Kafka Streams"))
 	}
-	if p.Common < n.target.start {
-		out = append(out, n.item(Changed, "the target had deleted offsets %d to %d", p.Common, n.target.start-1))
+	if p.Common < n.Target.Start {
+		out = append(out, n.item(Changed, "the target had deleted offsets %d to %d", p.Common, n.Target.Start-1))
 	}
-	if p.Sent > 0 && n.from.topic.settings.value("message.timestamp.type") == "LogAppendTime" {
+	if p.Sent > 0 && n.SourceLog.Topic.Settings.Value("message.timestamp.type") == "LogAppendTime" {
 		out = append(out, i.with(Changed, "LogAppendTime gives the returned records new timestamps"))
 	}
 	if p.Foreign {
@@ -88,17 +94,17 @@ func (r *rollback) failBack(ctx context.Context, pairs []*pair) (out Items, _ er
 	for _, p := range pairs {
 		marks[p.name] = mark("rollback-"+r.Alias, p.target)
 	}
-	if err := r.source.setMarks(ctx, marks); err != nil {
+	if err := r.source.SetMarks(ctx, marks); err != nil {
 		return nil, err
 	}
 	r.stage = stageSourceClosed
-	states := map[Partition]*replay{}
+	states := map[Partition]*replay.Progress{}
 	for _, n := range r.lanes(ctx, pairs) {
 		state, err := r.replayOf(ctx, n)
 		if err != nil {
 			return Items{n.problem(err)}, nil
 		}
-		states[n.from.key()], out = &state, append(out, r.checkLane(ctx, n)...)
+		states[n.SourceLog.Key()], out = &state, append(out, r.checkLane(ctx, n)...)
 	}
 	for again := true; ; again = false {
 		if err := r.truncate(ctx, states); err != nil {
@@ -119,7 +125,7 @@ func (r *rollback) failBack(ctx context.Context, pairs []*pair) (out Items, _ er
 }
 
 // truncate truncates each partition of the source once, so that a repeated rollback keeps what it has copied.
-func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay) error {
+func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay.Progress) error {
 	r.require(ctx, stageSourceClosed, "truncating the source")
 	records, ends := map[string]any{}, map[string]map[int32]int64{}
 	for p, state := range states {
@@ -134,8 +140,8 @@ func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay) e
 	if err := r.store.commit(ctx, records); err != nil {
 		return err
 	}
-	for _, err := range parallel(sortedKeys(ends), func(name string) error {
-		return r.source.wrap("truncating topic "+name, TruncateMirror(ctx, r.Source, name, ends[name]))
+	for _, err := range collect.Parallel(collect.SortedKeys(ends), func(name string) error {
+		return r.source.Wrap("truncating topic "+name, TruncateMirror(ctx, r.Source, name, ends[name]))
 	}) {
 		if err != nil {
 			return err
@@ -148,7 +154,7 @@ func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay) e
 }
 
 // copyBack copies and verifies the difference. It returns the partitions whose logs cannot be made equal by appending.
-func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Partition]*replay,
+func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Partition]*replay.Progress,
 ) (differing []Partition, out Items, err error) {
 	var reversed []*pair
 	c := &Copier{route: route{r.target, r.source}}
@@ -161,8 +167,8 @@ func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Parti
 		}
 		for _, p := range pairs {
 			now := v.pairs[p.name]
-			if now == nil || now.source == nil || now.target == nil || now.source.id != p.source.id {
-				return nil, errRecreated
+			if now == nil || now.source == nil || now.target == nil || now.source.ID != p.source.ID {
+				return nil, clusterapi.ErrRecreated
 			}
 			reversed = append(reversed, &pair{p.name, p.name, now.target, now.source, Transfer{}, following})
 		}
@@ -177,25 +183,25 @@ func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Parti
 			progressed = time.Now()
 		}
 		lanes = c.lanes(ctx, reversed)
-		behind := slices.ContainsFunc(lanes, func(n *lane) bool { return n.err != nil || n.target.end < n.source.end })
-		if !behind || len(out.In(Failed)) > 0 || time.Since(progressed) > requestTimeout {
+		behind := slices.ContainsFunc(lanes, func(n *lane) bool { return n.Err != nil || n.Target.End < n.Source.End })
+		if !behind || len(out.In(Failed)) > 0 || time.Since(progressed) > clusterapi.RequestTimeout {
 			break
 		}
 	}
-	v := &verifier{report: r.Verifying}
-	var checks []check
+	v := &logpair.Verifier{Report: r.Verifying}
+	var checks []logpair.Check
 	for _, n := range lanes {
-		checks = append(checks, v.plan(&n.logPair, states[n.to.key()].From-1, noCutover))
+		checks = append(checks, v.Plan(&n.Logs, states[n.TargetLog.Key()].From-1, logpair.NoCutover))
 	}
-	for i, err := range parallel(checks, func(c check) error { return v.compare(ctx, c) }) {
+	for i, err := range collect.Parallel(checks, func(c logpair.Check) error { return v.Compare(ctx, c) }) {
 		switch n := lanes[i]; {
 		case err != nil:
 			out = append(out, n.item(Failed, "%v", err))
-			if errors.As(err, new(mismatch)) {
-				differing = append(differing, n.to.key())
+			if errors.As(err, new(logpair.Mismatch)) {
+				differing = append(differing, n.TargetLog.Key())
 			}
-		case n.target.end < n.source.end:
-			out = append(out, n.item(Failed, "offsets from %d are not copied back", n.target.end))
+		case n.Target.End < n.Source.End:
+			out = append(out, n.item(Failed, "offsets from %d are not copied back", n.Target.End))
 		}
 	}
 	return differing, out, nil

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -20,17 +22,17 @@ func (r *rollback) choose(ctx context.Context) error {
 		return err
 	}
 	candidates := r.candidates(v, theirs)
-	r.topics, r.groups = sortedKeys(candidates), r.store.Names(keyMoved)
+	r.topics, r.groups = collect.SortedKeys(candidates), r.store.Names(keyMoved)
 	if r.all() {
 		readers, err := r.readersOfCopies(ctx, v)
-		r.groups = union(r.groups, readers)
+		r.groups = collect.Union(r.groups, readers)
 		return err
 	}
-	var list []*topic
+	var list []*clusterapi.Topic
 	for _, name := range r.topics {
 		list = append(list, candidates[name])
 	}
-	names, err := r.target.outputs(ctx, r.Applications, list)
+	names, err := r.target.Outputs(ctx, r.Applications, list)
 	recorded := r.recordedTopics()
 	for _, name := range r.Applications {
 		var moved application
@@ -45,7 +47,9 @@ func (r *rollback) choose(ctx context.Context) error {
 			return fmt.Errorf("topic %s: %w among the copied topics", name, ErrNotFound)
 		}
 	}
-	r.topics = slices.DeleteFunc(union(names, r.Topics), func(name string) bool { return candidates[name] == nil })
+	r.topics = slices.DeleteFunc(collect.Union(names, r.Topics), func(name string) bool {
+		return candidates[name] == nil
+	})
 	r.groups, r.notes = r.Applications, append(r.notes, r.newSchemas(ctx, v, candidates)...)
 	return err
 }
@@ -53,9 +57,9 @@ func (r *rollback) choose(ctx context.Context) error {
 // readersOfCopies returns the copied groups that have moved without a cutover, to topics that still follow.
 func (r *rollback) readersOfCopies(ctx context.Context, v *view) (out []string, _ error) {
 	recorded := r.recordedTopics()
-	groups, err := r.target.groups(ctx, nil, func(name string) bool { return recorded[name] != nil })
+	groups, err := r.target.Groups(ctx, nil, func(name string) bool { return recorded[name] != nil })
 	for name, g := range groups {
-		if g.err != nil || slices.ContainsFunc(recorded[name], func(topic string) bool {
+		if g.Err != nil || slices.ContainsFunc(recorded[name], func(topic string) bool {
 			p := v.pairs[topic]
 			return p != nil && p.relation == following && r.usedOnTarget(p, g)
 		}) {
@@ -67,24 +71,24 @@ func (r *rollback) readersOfCopies(ctx context.Context, v *view) (out []string, 
 
 // candidates returns the target topics that can return. If the target has other users, a new topic may be theirs, so it
 // must be selected. Those that other links have cut over never return.
-func (r *rollback) candidates(v *view, theirs map[string]Transfer) map[string]*topic {
-	out, inService := map[string]*topic{}, r.inService()
-	shared := slices.ContainsFunc(sortedKeys(v.target.topics), func(name string) bool {
+func (r *rollback) candidates(v *view, theirs map[string]Transfer) map[string]*clusterapi.Topic {
+	out, inService := map[string]*clusterapi.Topic{}, r.inService()
+	shared := slices.ContainsFunc(collect.SortedKeys(v.target.Topics), func(name string) bool {
 		alias, state := AliasOf(name)
 		return state && alias != r.Alias ||
 			r.store.has(keyForeign+name) && v.pairs[name].unrelated() && !brokerWrites(v.targetBroker, name)
 	})
-	for name, t := range v.target.topics {
+	for name, t := range v.target.Topics {
 		p, i := v.pairs[name], item(KindTopic, name)
 		created := inService && !r.store.has(keyForeign+name) && r.ExcludeTopic(name) == "" &&
-			theirs[name].TargetID != idText(t.id) && name != v.targetBroker.value(auditTopic)
+			theirs[name].TargetID != idText(t.ID) && name != v.targetBroker.Value(clusterapi.AuditTopic)
 		switch {
-		case p != nil && p.serves() && p.source != nil && p.err() == nil && idText(t.id) != p.transfer.TargetID &&
+		case p != nil && p.serves() && p.source != nil && p.err() == nil && idText(t.ID) != p.transfer.TargetID &&
 			r.all():
 			r.notes = append(r.notes, i.with(Failed, recreatedOnTarget))
 		case p != nil && p.serves():
 			out[name] = t
-		case Internal(name) || !p.unrelated() || t.settings.value(record.MirrorSource) != "":
+		case Internal(name) || !p.unrelated() || t.Settings.Value(record.MirrorSource) != "":
 		case created && p == nil && (!shared || !r.all()):
 			out[name] = t
 		case !r.all():

@@ -7,6 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 )
 
 // Records in any topic can refer to schemas by ID. So a move of some topics depends on the registry's topic, and only
@@ -37,7 +40,7 @@ func (c *cutover) dependOnSchemas(v *view) Items {
 	switch p := c.schemas(v); {
 	case p == nil:
 	case p.relation == following:
-		c.out.Mirrored, c.needed = union(c.out.Mirrored, []string{p.name}), []string{p.name}
+		c.out.Mirrored, c.needed = collect.Union(c.out.Mirrored, []string{p.name}), []string{p.name}
 	case p.serves() && p.target != nil:
 		c.needed = []string{p.name} // for later writes to the source
 	default:
@@ -47,7 +50,7 @@ func (c *cutover) dependOnSchemas(v *view) Items {
 }
 
 // newSchemas reports schemas that the target has registered, if their topic does not return.
-func (r *rollback) newSchemas(ctx context.Context, v *view, candidates map[string]*topic) Items {
+func (r *rollback) newSchemas(ctx context.Context, v *view, candidates map[string]*clusterapi.Topic) Items {
 	t := candidates[SchemasTopic]
 	if t == nil || len(r.topics) == 0 || slices.Contains(r.topics, SchemasTopic) {
 		return nil
@@ -56,41 +59,42 @@ func (r *rollback) newSchemas(ctx context.Context, v *view, candidates map[strin
 	if p := v.pairs[SchemasTopic]; p != nil {
 		transfer = p.transfer
 	}
-	b := r.target.bounds(ctx, []*topic{t})[Partition{SchemasTopic, 0}]
-	if b.err == nil && b.end <= transfer.end(0) {
+	b := r.target.Bounds(ctx, []*clusterapi.Topic{t})[Partition{Topic: SchemasTopic, Partition: 0}]
+	if b.Err == nil && b.End <= transfer.end(0) {
 		return nil
 	}
 	return Items{schemasMissing("it has changed on the target and would stay there; add it to --topics")}
 }
 
 // closeRegistry plans to keep the target's registry from assigning IDs while a producer copies the source's.
-func closeRegistry(p *pair, target settings, plan settingsPlan, refusal func(setting) error) settingsPlan {
-	s := setting{schemasReadOnly, "true", kmsg.ConfigSourceDynamicTopicConfig}
-	has, known := target.find(s.key)
-	if p.remote != SchemasTopic || !known || has.value == s.value {
+func closeRegistry(p *pair, target clusterapi.Settings, plan settingsPlan, refusal func(clusterapi.Setting) error,
+) settingsPlan {
+	s := clusterapi.Setting{Key: schemasReadOnly, Value: "true", Origin: kmsg.ConfigSourceDynamicTopicConfig}
+	has, known := target.Find(s.Key)
+	if p.remote != SchemasTopic || !known || has.Value == s.Value {
 		return plan
 	}
 	if err := refusal(s); err != nil {
-		plan.settled = append(plan.settled, item(KindSetting, p.name+"/"+s.key).with(LeftOut,
+		plan.settled = append(plan.settled, item(KindSetting, p.name+"/"+s.Key).with(LeftOut,
 			"register no schemas on the target before the promotion: %v", err))
 	} else {
-		plan.changes[s.key] = &s.value
+		plan.changes[s.Key] = &s.Value
 	}
 	return plan
 }
 
 // openRegistry undoes closeRegistry.
-func (c *cluster) openRegistry(ctx context.Context) error {
-	t := &topic{}
-	if err := c.describe(ctx, map[string]*topic{SchemasTopic: t}, schemasReadOnly); err != nil {
+func openRegistry(ctx context.Context, c *clusterapi.Cluster) error {
+	t := &clusterapi.Topic{}
+	if err := c.Describe(ctx, map[string]*clusterapi.Topic{SchemasTopic: t}, schemasReadOnly); err != nil {
 		return err
 	}
-	if t.settings.value(schemasReadOnly) == "true" {
+	if t.Settings.Value(schemasReadOnly) == "true" {
 		changes := map[string]map[string]*string{SchemasTopic: {schemasReadOnly: nil}}
-		return c.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes, false)[SchemasTopic]
+		return c.AlterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes, false)[SchemasTopic]
 	}
-	if errors.Is(t.err, kerr.UnknownTopicOrPartition) {
+	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 		return nil
 	}
-	return t.err
+	return t.Err
 }

@@ -5,56 +5,25 @@ import (
 	"context"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 )
-
-// secretAmong returns the topics that a cluster treats as secret, or would if they existed. Only the broker knows all
-// reasons for that. One of an earlier release does not say, so its settings stand in.
-func (c *cluster) secretAmong(ctx context.Context, broker settings, topics []string) (secret []string, _ error) {
-	if len(broker) == 0 {
-		return nil, nil
-	}
-	for chunk := range slices.Chunk(topics, resourcesPerRequest) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		for _, name := range chunk {
-			r := kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{remoteEnable},
-			}
-			r.UnknownTags.Set(record.SecretTag, nil)
-			req.Resources = append(req.Resources, r)
-		}
-		resp, err := req.RequestWith(ctx, c)
-		if err != nil {
-			return nil, c.wrap("finding its secret topics", err)
-		}
-		for _, r := range resp.Resources {
-			found := broker.lists(secretTopics, r.ResourceName) || r.ResourceName == "connect-configs"
-			r.UnknownTags.Each(func(key uint32, _ []byte) { found = found || key == record.SecretTag })
-			if found {
-				secret = append(secret, r.ResourceName)
-			}
-		}
-	}
-	return secret, nil
-}
 
 // addBrokerSettings reads the broker settings of both clusters into the view, and which of its topics are secret.
 func (l *Link) addBrokerSettings(ctx context.Context, v *view) (err error) {
-	v.sourceBroker, err = l.source.brokerSettings(ctx, v.source)
+	v.sourceBroker, err = l.source.BrokerSettings(ctx, v.source)
 	if err != nil {
 		return err
 	}
-	v.sourceSecrets, err = l.source.secretAmong(ctx, v.sourceBroker, sortedKeys(v.source.topics))
+	v.sourceSecrets, err = l.source.SecretAmong(ctx, v.sourceBroker, collect.SortedKeys(v.source.Topics))
 	if err != nil || l.ReadACLs && len(v.sourceSecrets) == 0 { // a mirror needs the target's only for secrets
 		return err
 	}
-	v.targetBroker, err = l.target.brokerSettings(ctx, v.target)
+	v.targetBroker, err = l.target.BrokerSettings(ctx, v.target)
 	if err != nil {
 		return err
 	}
-	v.targetSecrets, err = l.target.secretAmong(ctx, v.targetBroker, l.remotes(v.sourceSecrets))
+	v.targetSecrets, err = l.target.SecretAmong(ctx, v.targetBroker, l.remotes(v.sourceSecrets))
 	return err
 }
 
@@ -68,8 +37,8 @@ func (v *view) secrecy(p *pair) Items {
 
 // secrecy reports the returning topics that only the target treats as secret.
 func (r *rollback) secrecy(ctx context.Context) (out Items, _ error) {
-	secret, err := r.target.secretAmong(ctx, r.view.targetBroker, r.topics)
-	protected, failure := r.source.secretAmong(ctx, r.view.sourceBroker, secret)
+	secret, err := r.target.SecretAmong(ctx, r.view.targetBroker, r.topics)
+	protected, failure := r.source.SecretAmong(ctx, r.view.sourceBroker, secret)
 	for _, p := range r.pairs {
 		if slices.Contains(secret, p.name) && !slices.Contains(protected, p.name) {
 			out = append(out, p.exposure("source", r.view.sourceBroker, p.name, p.source))
@@ -80,17 +49,17 @@ func (r *rollback) secrecy(ctx context.Context) (out Items, _ error) {
 
 // exposure is the item for secrets that go to a side that does not know them as such. It fails if that side would
 // upload them. existing is its topic, or nil.
-func (p *pair) exposure(side string, broker settings, name string, existing *topic) Item {
-	tiered := broker.value(remoteNewTopics) == "true"
+func (p *pair) exposure(side string, broker clusterapi.Settings, name string, existing *clusterapi.Topic) Item {
+	tiered := broker.Value(clusterapi.RemoteNewTopics) == "true"
 	if existing != nil {
-		tiered = existing.settings.tiered()
+		tiered = existing.Settings.Tiered()
 	}
-	if tiered || broker.value(backupEnable) == "true" {
+	if tiered || broker.Value(clusterapi.BackupEnable) == "true" {
 		return p.item().with(Failed, "it holds secrets, which the %[1]s would upload unencrypted; "+
-			"add %[2]s to the %[1]s's %[3]s, or exclude the topic", side, name, secretTopics)
+			"add %[2]s to the %[1]s's %[3]s, or exclude the topic", side, name, clusterapi.SecretTopics)
 	}
 	return p.item().with(Changed, "it holds secrets; add %s to the %s's %s before you enable backups or "+
-		"tiered storage", name, side, secretTopics)
+		"tiered storage", name, side, clusterapi.SecretTopics)
 }
 
 // refuseExposed keeps the missing topics whose secrets the target would upload from being copied.

@@ -4,15 +4,13 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/configrules"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
 )
 
 const (
-	remoteEnable = "remote.storage.enable"
 	// sameAsRetention is the value of local.retention.* that stands for retention.*.
 	sameAsRetention = "-2"
 )
-
-func (all settings) tiered() bool { return all.value(remoteEnable) == "true" }
 
 // excludingTiering adds the settings of tiered storage and Iceberg tables to an exclusion. The other cluster may have
 // no object store, and a copied remote.storage.enable=false could delete its remote data.
@@ -30,31 +28,32 @@ func excludingTiering(exclude func(key string) string) func(string) string {
 
 // planCopy is planSettings with Config.Tier. It never turns tiered storage off, and keeps the local retention that a
 // copy has, unless that exceeds the topic's retention.
-func (l *Link) planCopy(v *view, p *pair, target settings, refusal func(setting) error) settingsPlan {
+func (l *Link) planCopy(v *view, p *pair, target clusterapi.Settings, refusal func(clusterapi.Setting) error,
+) settingsPlan {
 	plan := l.planSettings(p, target, refusal)
-	if l.Tier == nil || !p.source.settings.tiered() {
+	if l.Tier == nil || !p.source.Settings.Tiered() {
 		return plan
 	}
 	if why := l.staysLocal(v, p, target); why != "" {
-		i := plan.replace(p.name, remoteEnable, "true")
+		i := plan.replace(p.name, clusterapi.RemoteEnable, "true")
 		plan.settled = append(plan.settled, i.with(LeftOut, "the copy keeps its whole history on disk: %s", why))
 		return plan
 	}
-	plan.set(p.name, remoteEnable, "true", target)
+	plan.set(p.name, clusterapi.RemoteEnable, "true", target)
 	for _, total := range []string{"retention.ms", "retention.bytes"} {
-		key, limit := "local."+total, target.value(total)
+		key, limit := "local."+total, target.Value(total)
 		if change := plan.changes[total]; change != nil {
 			limit = *change
 		}
 		fits := func(local string) bool {
 			return local == sameAsRetention || configrules.Topic(total).Risk(local, limit).Harm == configrules.Harmless
 		}
-		has, _ := target.find(key)
-		want := p.source.settings.value(key)
+		has, _ := target.Find(key)
+		want := p.source.Settings.Value(key)
 		if want == "" || !fits(want) || !l.Tier(key) {
 			want = sameAsRetention
 		}
-		if !fits(has.value) || !has.explicit() && want != sameAsRetention {
+		if !fits(has.Value) || !has.Explicit() && want != sameAsRetention {
 			plan.set(p.name, key, want, target)
 		}
 	}
@@ -62,21 +61,21 @@ func (l *Link) planCopy(v *view, p *pair, target settings, refusal func(setting)
 }
 
 // staysLocal returns why the copy of a tiered topic is not tiered, or "".
-func (l *Link) staysLocal(v *view, p *pair, target settings) string {
-	switch has, _ := target.find(remoteEnable); {
-	case target.tiered():
+func (l *Link) staysLocal(v *view, p *pair, target clusterapi.Settings) string {
+	switch has, _ := target.Find(clusterapi.RemoteEnable); {
+	case target.Tiered():
 		return ""
-	case !l.Tier(remoteEnable):
+	case !l.Tier(clusterapi.RemoteEnable):
 		return "the setting is excluded"
-	case has.explicit():
-		return "it has " + remoteEnable + "=false"
+	case has.Explicit():
+		return "it has " + clusterapi.RemoteEnable + "=false"
 	case len(v.targetBroker) == 0:
-		return "the target does not report its " + remoteURL + " (DESCRIBE_CONFIGS on the cluster)"
-	case v.targetBroker.value(remoteURL) == "":
-		return "the target has no " + remoteURL
+		return "the target does not report its " + clusterapi.RemoteURL + " (DESCRIBE_CONFIGS on the cluster)"
+	case v.targetBroker.Value(clusterapi.RemoteURL) == "":
+		return "the target has no " + clusterapi.RemoteURL
 	case p.remote == SchemasTopic:
 		return "brokers load it from local disk"
-	case slices.Contains(v.sourceSecrets, p.name) || v.targetBroker.lists(secretTopics, p.remote):
+	case slices.Contains(v.sourceSecrets, p.name) || v.targetBroker.Lists(clusterapi.SecretTopics, p.remote):
 		return "it holds secrets"
 	}
 	return ""
@@ -90,13 +89,13 @@ func (p *settingsPlan) replace(topic, key, value string) Item {
 }
 
 // set gives the target a value of a setting that was excluded.
-func (p *settingsPlan) set(topic, key, value string, target settings) {
+func (p *settingsPlan) set(topic, key, value string, target clusterapi.Settings) {
 	i := p.replace(topic, key, value)
-	if target.value(key) == value {
+	if target.Value(key) == value {
 		p.settled = append(p.settled, i)
 		return
 	}
 	p.changes[key] = &value
-	p.before = append(p.before, i.with(Pending, "%q on the source, %q on the target", value, target.value(key)))
+	p.before = append(p.before, i.with(Pending, "%q on the source, %q on the target", value, target.Value(key)))
 	p.after = append(p.after, i)
 }

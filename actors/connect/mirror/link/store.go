@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/state"
 )
 
 // Keys of the state topic, and prefixes of keys. The lease has the prefix lock/.
@@ -16,7 +18,7 @@ const (
 	keyTopic    = "topic/"    // TOPIC: Transfer
 	keyVerified = "verified/" // TOPIC: verified
 	keyLost     = "lost/"     // TOPIC/PARTITION: loss
-	keyPosition = "position/" // TOPIC/GROUP: positionRecord
+	keyPosition = "position/" // TOPIC/GROUP: groupoffsets.Record
 	keyMoved    = "moved/"    // GROUP: it was cut over
 	keyOwned    = "owned/"    // KIND/NAME: the values written
 	keyNeeded   = "needed/"   // KIND/NAME: the source's value
@@ -42,11 +44,11 @@ func AliasOf(topic string) (alias string, ok bool) {
 }
 
 // Store is a map of JSON values in a compacted topic of any Kafka. The first write creates the topic.
-type Store struct{ values *topicMap }
+type Store struct{ values *state.Map }
 
 // OpenStore reads the state of the link with this alias. See Config.OptionalStore for optional. Close the store.
 func OpenStore(ctx context.Context, target *kgo.Client, alias string, optional bool) (*Store, error) {
-	values, err := openMap(ctx, target, StateTopic(alias), optional)
+	values, err := state.Open(ctx, target, StateTopic(alias), optional)
 	if err != nil {
 		return nil, err
 	}
@@ -89,10 +91,10 @@ func (s *Store) Lock(ctx context.Context) (_ context.Context, unlock func(), _ e
 	return s.values.Lock(ctx)
 }
 
-func (s *Store) has(key string) bool { return s.values.has(key) }
+func (s *Store) has(key string) bool { return s.values.Has(key) }
 
-// requireLease asserts that ctx comes from Lock. A lost lease is no violation: it cancels ctx.
-func (s *Store) requireLease(ctx context.Context, step string) { s.values.requireLease(ctx, step) }
+// RequireLease asserts that ctx comes from Lock. A lost lease is no violation: it cancels ctx.
+func (s *Store) requireLease(ctx context.Context, step string) { s.values.RequireLease(ctx, step) }
 
 // SourceID is the cluster ID that the link is bound to, or "".
 func (s *Store) SourceID() string {

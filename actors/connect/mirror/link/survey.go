@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -80,15 +82,15 @@ const (
 // pair is a source topic and its copy. Either may be nil.
 type pair struct {
 	name, remote   string
-	source, target *topic
+	source, target *clusterapi.Topic
 	transfer       Transfer
 	// Invariant: a following or orphaned pair has a target, and a transferred one has a phase.
 	relation relation
 }
 
 // mark is the value of mirror.source: ALIAS/TOPIC, and /ID if the source has topic IDs.
-func mark(alias string, source *topic) string {
-	return strings.TrimSuffix(alias+"/"+source.name+"/"+idText(source.id), "/")
+func mark(alias string, source *clusterapi.Topic) string {
+	return strings.TrimSuffix(alias+"/"+source.Name+"/"+idText(source.ID), "/")
 }
 
 func idText(id kadm.TopicID) string {
@@ -99,15 +101,15 @@ func idText(id kadm.TopicID) string {
 }
 
 // parseMark returns the source topic of a copy that belongs to this link.
-func parseMark(alias string, target *topic) (name, id string, ours bool) {
-	rest, ours := strings.CutPrefix(target.settings.value(record.MirrorSource), alias+"/")
+func parseMark(alias string, target *clusterapi.Topic) (name, id string, ours bool) {
+	rest, ours := strings.CutPrefix(target.Settings.Value(record.MirrorSource), alias+"/")
 	name, id, _ = strings.Cut(rest, "/")
 	return name, id, ours
 }
 
 // relate classifies a pair that is not excluded. If the source is down, a copy counts as following.
 func (p *pair) relate(alias string, sourceDown bool) relation {
-	sameTarget := p.target != nil && (p.target.err != nil || idText(p.target.id) == p.transfer.TargetID)
+	sameTarget := p.target != nil && (p.target.Err != nil || idText(p.target.ID) == p.transfer.TargetID)
 	switch {
 	case p.transfer.Phase == Promoting && p.err() == nil && (!sameTarget || p.marked(alias)):
 		if p.target == nil { // the cutover was interrupted before any producer could write
@@ -121,13 +123,13 @@ func (p *pair) relate(alias string, sourceDown bool) relation {
 		return missing
 	}
 	switch name, id, ours := parseMark(alias, p.target); {
-	case !ours && p.target.vacant:
+	case !ours && p.target.Vacant:
 		return missing
 	case !ours || name != p.name:
 		return clashing
 	case sourceDown:
 		return following
-	case p.source == nil || id != "" && idText(p.source.id) != "" && id != idText(p.source.id):
+	case p.source == nil || id != "" && idText(p.source.ID) != "" && id != idText(p.source.ID):
 		return orphaned
 	}
 	return following
@@ -135,13 +137,13 @@ func (p *pair) relate(alias string, sourceDown bool) relation {
 
 // marked reports whether the target topic is a mirror topic of this link.
 func (p *pair) marked(alias string) bool {
-	return p.target != nil && strings.HasPrefix(p.target.settings.value(record.MirrorSource), alias+"/")
+	return p.target != nil && strings.HasPrefix(p.target.Settings.Value(record.MirrorSource), alias+"/")
 }
 
 func (p *pair) err() error {
-	for _, t := range []*topic{p.source, p.target} {
-		if t != nil && t.err != nil {
-			return t.err
+	for _, t := range []*clusterapi.Topic{p.source, p.target} {
+		if t != nil && t.Err != nil {
+			return t.Err
 		}
 	}
 	return nil
@@ -150,16 +152,16 @@ func (p *pair) err() error {
 // view is the topics of both clusters at one time.
 type view struct {
 	Scope
-	source, target *metadata
+	source, target *clusterapi.Metadata
 	pairs          map[string]*pair // by name on the source, also outside the scope
 
-	sourceBroker, targetBroker   settings // see addBrokerSettings
+	sourceBroker, targetBroker   clusterapi.Settings // see addBrokerSettings
 	sourceSecrets, targetSecrets []string
 }
 
 // in returns the pairs in the scope that have one of the relations, sorted.
 func (v *view) in(relations ...relation) (out []*pair) {
-	for _, name := range sortedKeys(v.pairs) {
+	for _, name := range collect.SortedKeys(v.pairs) {
 		if p := v.pairs[name]; slices.Contains(relations, p.relation) && v.hasTopic(name) {
 			out = append(out, p)
 		}
@@ -174,7 +176,7 @@ func (l *Link) survey(ctx context.Context, scope Scope, detailed bool) (v *view,
 	if err != nil {
 		return nil, err
 	}
-	if err := l.target.describe(ctx, v.target.topics, record.MirrorSource, "cleanup.policy"); err != nil {
+	if err := l.target.Describe(ctx, v.target.Topics, record.MirrorSource, "cleanup.policy"); err != nil {
 		return nil, err
 	}
 	if err := l.addHidden(ctx, v); err != nil {
@@ -192,7 +194,7 @@ func (l *Link) survey(ctx context.Context, scope Scope, detailed bool) (v *view,
 	if !detailed {
 		return v, nil
 	}
-	sources, targets := map[string]*topic{}, map[string]*topic{}
+	sources, targets := map[string]*clusterapi.Topic{}, map[string]*clusterapi.Topic{}
 	for _, p := range v.in(missing, following, orphaned, transferred) {
 		if p.source != nil {
 			sources[p.name] = p.source
@@ -201,33 +203,33 @@ func (l *Link) survey(ctx context.Context, scope Scope, detailed bool) (v *view,
 			targets[p.remote] = p.target
 		}
 	}
-	if err := l.source.describe(ctx, sources); err != nil {
+	if err := l.source.Describe(ctx, sources); err != nil {
 		return nil, err
 	}
-	err = l.target.describe(ctx, targets)
+	err = l.target.Describe(ctx, targets)
 	l.match(v, false)
 	return v, err
 }
 
 // surveyTarget is survey without the source.
 func (l *Link) surveyTarget(ctx context.Context, scope Scope) (v *view, err error) {
-	v = &view{Scope: scope, source: &metadata{}}
+	v = &view{Scope: scope, source: &clusterapi.Metadata{}}
 	if err = l.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	v.target, err = l.target.metadata(ctx, nil)
+	v.target, err = l.target.Metadata(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	err = l.target.describe(ctx, v.target.topics, record.MirrorSource)
+	err = l.target.Describe(ctx, v.target.Topics, record.MirrorSource)
 	l.match(v, true)
 	return v, err
 }
 
 // copies returns the source names of the link's mirror topics.
-func (l *Link) copies(target *metadata) (out []string) {
-	for _, t := range target.topics {
-		if name, _, ours := parseMark(l.Alias, t); ours && l.Remote(name) == t.name {
+func (l *Link) copies(target *clusterapi.Metadata) (out []string) {
+	for _, t := range target.Topics {
+		if name, _, ours := parseMark(l.Alias, t); ours && l.Remote(name) == t.Name {
 			out = append(out, name)
 		}
 	}
@@ -239,17 +241,17 @@ func (l *Link) copies(target *metadata) (out []string) {
 func (l *Link) addHidden(ctx context.Context, v *view) error {
 	names := slices.Concat(l.copies(v.target), l.store.Names(keyTopic), v.Topics)
 	for p := range l.sourceSizes(ctx) {
-		if v.source.topics[p.Topic] == nil && !l.ReadACLs { // as in MirrorMaker 2, ACLs can select a mirror's topics
+		if v.source.Topics[p.Topic] == nil && !l.ReadACLs { // as in MirrorMaker 2, ACLs can select a mirror's topics
 			names = append(names, p.Topic)
 		}
 	}
-	names = slices.DeleteFunc(union(names), func(name string) bool { return v.source.topics[name] != nil })
+	names = slices.DeleteFunc(collect.Union(names), func(name string) bool { return v.source.Topics[name] != nil })
 	if len(names) == 0 {
 		return nil
 	}
-	named, err := l.source.metadata(ctx, names)
+	named, err := l.source.Metadata(ctx, names)
 	if err == nil {
-		maps.Copy(v.source.topics, named.topics)
+		maps.Copy(v.source.Topics, named.Topics)
 	}
 	return err
 }
@@ -257,9 +259,10 @@ func (l *Link) addHidden(ctx context.Context, v *view) error {
 func (l *Link) match(v *view, sourceDown bool) {
 	v.pairs = map[string]*pair{}
 	transfers := l.store.Transfers()
-	for _, name := range union(sortedKeys(v.source.topics), l.copies(v.target), sortedKeys(transfers)) {
-		p := &pair{name: name, remote: l.Remote(name), source: v.source.topics[name], transfer: transfers[name]}
-		p.target = v.target.topics[p.remote]
+	names := collect.Union(collect.SortedKeys(v.source.Topics), l.copies(v.target), collect.SortedKeys(transfers))
+	for _, name := range names {
+		p := &pair{name: name, remote: l.Remote(name), source: v.source.Topics[name], transfer: transfers[name]}
+		p.target = v.target.Topics[p.remote]
 		if l.ExcludeTopic(name) == "" || p.transfer.Phase != "" {
 			p.relation = p.relate(l.Alias, sourceDown)
 		}
@@ -277,16 +280,28 @@ func (l *Link) sourceSizes(ctx context.Context) map[Partition]int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if time.Since(l.sizesTime) > sizesAge {
-		ctx, cancel := context.WithTimeout(ctx, leaderWait)
+		ctx, cancel := context.WithTimeout(ctx, clusterapi.LeaderWait)
 		defer cancel()
-		dirs, _ := l.source.admin.DescribeAllLogDirs(ctx, nil)
+		dirs, _ := l.source.Admin.DescribeAllLogDirs(ctx, nil)
 		l.sizes, l.sizesTime = map[Partition]int64{}, time.Now()
 		dirs.Each(func(dir kadm.DescribedLogDir) {
 			dir.Topics.Each(func(r kadm.DescribedLogDirPartition) {
-				p := Partition{r.Topic, r.Partition}
+				p := Partition{Topic: r.Topic, Partition: r.Partition}
 				l.sizes[p] = max(l.sizes[p], r.Size)
 			})
 		})
 	}
 	return l.sizes
+}
+
+// brokerOwns reports whether a topic exists on a cluster that no application uses yet. Connect's topics do not count,
+// because a copied ACL could reveal the secrets of connectors.
+func brokerOwns(broker clusterapi.Settings, topic string) bool {
+	return topic == broker.Value(clusterapi.AuditTopic) || topic == SchemasTopic
+}
+
+// brokerWrites reports whether a broker needs to produce to a topic at any time.
+func brokerWrites(broker clusterapi.Settings, topic string) bool {
+	return topic == broker.Value(clusterapi.AuditTopic) || broker.Value(clusterapi.ConnectEnable) == "true" &&
+		slices.Contains([]string{"connect-configs", "connect-offsets", "connect-status"}, topic)
 }

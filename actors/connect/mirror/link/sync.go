@@ -17,8 +17,10 @@ type Scope struct {
 	recommit bool
 }
 
-func (s Scope) all() bool                 { return s.Topics == nil && s.Groups == nil }
-func (s Scope) hasPart(p Part) bool       { return s.Parts == 0 || s.Parts&p != 0 }
+func (s Scope) all() bool { return s.Topics == nil && s.Groups == nil }
+
+func (s Scope) hasPart(p Part) bool { return s.Parts == 0 || s.Parts&p != 0 }
+
 func (s Scope) hasTopic(name string) bool { return s.all() || slices.Contains(s.Topics, name) }
 
 func (s Scope) hasPosition(group, topic string) bool {

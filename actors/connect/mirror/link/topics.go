@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -52,17 +53,17 @@ func (l *Link) syncTopics(ctx context.Context, v *view, apply bool) (out Items, 
 
 func (p *pair) item() Item {
 	i := item(KindTopic, p.name)
-	if p.source != nil && len(p.source.leaders) > 0 {
-		i.Detail = fmt.Sprintf("partitions %d, replication factor %d", len(p.source.leaders), p.source.replicas)
+	if p.source != nil && len(p.source.Leaders) > 0 {
+		i.Detail = fmt.Sprintf("partitions %d, replication factor %d", len(p.source.Leaders), p.source.Replicas)
 	}
 	return i
 }
 
 func (p *pair) clash() string {
-	if p.target.occupied != "" {
-		return fmt.Sprintf("topic %s on the target is not a mirror topic: %s", p.remote, p.target.occupied)
+	if p.target.Occupied != "" {
+		return fmt.Sprintf("topic %s on the target is not a mirror topic: %s", p.remote, p.target.Occupied)
 	}
-	if other := p.target.settings.value(record.MirrorSource); other != "" {
+	if other := p.target.Settings.Value(record.MirrorSource); other != "" {
 		return fmt.Sprintf("topic %s on the target mirrors a different topic, %s", p.remote, other)
 	}
 	return fmt.Sprintf("topic %s on the target is not a mirror topic: it already existed or was promoted", p.remote)
@@ -88,63 +89,26 @@ func (p *pair) transferItem() Item {
 
 // extend adds the partitions that a copy lacks.
 func (l *Link) extend(ctx context.Context, p *pair, apply bool) Item {
-	switch want, has := len(p.source.leaders), len(p.target.leaders); {
+	switch want, has := len(p.source.Leaders), len(p.target.Leaders); {
 	case has > want:
 		return p.item().with(Failed, "the target has %d partitions, so keys would map to other partitions; "+
 			"add partitions on the source, or delete the copy", has)
 	case has < want && !apply:
 		return p.item().with(Pending, "the target has %d of %d partitions", has, want)
 	case has < want:
-		if err := l.target.grow(ctx, p.target, want); err != nil {
+		if err := l.target.Grow(ctx, p.target, want); err != nil {
 			return p.item().orFailed(err)
 		}
 	}
-	return p.replicasItem(p.target.replicas)
+	return p.replicasItem(p.target.Replicas)
 }
 
 func (p *pair) replicasItem(replicas int) Item {
-	if replicas != p.source.replicas {
+	if replicas != p.source.Replicas {
 		return p.item().with(Changed, "replication factor %d on the target, %d on the source", replicas,
-			p.source.replicas)
+			p.source.Replicas)
 	}
 	return p.item()
-}
-
-// grow adds partitions, and updates t.
-func (c *cluster) grow(ctx context.Context, t *topic, partitions int) error {
-	results, err := c.admin.UpdatePartitions(ctx, partitions, t.name)
-	if err = errors.Join(err, results.Error()); err != nil && !errors.Is(err, kerr.InvalidPartitions) {
-		return c.wrap("adding partitions", err)
-	}
-	grown, err := c.await(ctx, map[string]int{t.name: partitions})
-	if err == nil {
-		t.leaders = grown[t.name].leaders
-	}
-	return err
-}
-
-// await waits until every broker lists the topics with at least so many partitions, and describes them.
-func (c *cluster) await(ctx context.Context, partitions map[string]int) (out map[string]*topic, _ error) {
-	err := retry(ctx, func() error {
-		all, err := c.metadata(ctx, []string{})
-		if err != nil {
-			return err
-		}
-		for _, broker := range all.brokers {
-			m, err := c.metadataFrom(ctx, c.Broker(int(broker)), sortedKeys(partitions))
-			if err != nil {
-				return err
-			}
-			for name, n := range partitions {
-				if t := m.topics[name]; t == nil || len(t.leaders) < n {
-					return c.wrap("waiting for topic "+name, kerr.UnknownTopicOrPartition)
-				}
-			}
-			out = m.topics
-		}
-		return c.describe(ctx, out)
-	})
-	return out, err
 }
 
 // removeOrphan deletes a copy whose source topic is gone. A recreated topic is then missing.
@@ -172,14 +136,14 @@ func (l *Link) removeOrphan(ctx context.Context, v *view, p *pair, apply bool) I
 	l.store.requireLease(ctx, "deleting a copy")
 	invariant.Check(p.relation == orphaned && p.marked(l.Alias), "deleting %s, which is no orphaned copy", p.remote)
 	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
-	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: p.target.id}}
+	req.TimeoutMillis = int32(clusterapi.RequestTimeout.Milliseconds())
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: p.target.ID}}
 	resp, err := req.RequestWith(ctx, l.target)
 	if err == nil && len(resp.Topics) > 0 {
-		err = responseError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		err = clusterapi.ResponseError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	}
 	if err != nil {
-		return Items{p.item().orFailed(l.target.wrap("deleting the copy", err))}
+		return Items{p.item().orFailed(l.target.Wrap("deleting the copy", err))}
 	}
 	p.target, p.relation = nil, missing
 	if p.source == nil {
@@ -191,13 +155,13 @@ func (l *Link) removeOrphan(ctx context.Context, v *view, p *pair, apply bool) I
 // confirmDeletion requests the topic from every broker, because one may have stale metadata.
 func (l *Link) confirmDeletion(ctx context.Context, v *view, p *pair) bool {
 	_, id, _ := parseMark(l.Alias, p.target)
-	return !slices.Contains(parallel(v.source.brokers, func(broker int32) bool {
-		m, err := l.source.metadataFrom(ctx, l.source.Broker(int(broker)), []string{p.name})
-		if err != nil || m.id != v.source.id {
+	return !slices.Contains(collect.Parallel(v.source.Brokers, func(broker int32) bool {
+		m, err := l.source.MetadataFrom(ctx, l.source.Broker(int(broker)), []string{p.name})
+		if err != nil || m.ID != v.source.ID {
 			return false
 		}
-		t := m.topics[p.name]
-		return t == nil || t.err == nil && id != "" && idText(t.id) != id
+		t := m.Topics[p.name]
+		return t == nil || t.Err == nil && id != "" && idText(t.ID) != id
 	}), false)
 }
 
@@ -206,8 +170,8 @@ func (l *Link) confirmDeletion(ctx context.Context, v *view, p *pair) bool {
 func (l *Link) wiped(v *view) bool {
 	var h header
 	l.store.Get(keyHeader, &h)
-	for _, t := range v.source.topics {
-		if slices.Contains(h.TopicIDs, idText(t.id)) {
+	for _, t := range v.source.Topics {
+		if slices.Contains(h.TopicIDs, idText(t.ID)) {
 			return false
 		}
 	}

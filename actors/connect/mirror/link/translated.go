@@ -3,6 +3,8 @@ package link
 import (
 	"context"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
 )
 
 // Keys of a Translated link. TOPIC is the name on the target.
@@ -10,7 +12,7 @@ const (
 	keyClaim      = "claim/"      // TOPIC: claim
 	keyPromoted   = "promoted/"   // TOPIC: it is no longer copied
 	keyDeferred   = "deferred/"   // TOPIC: the settings that it gets at its promotion
-	keyTranslated = "translated/" // TOPIC/GROUP: positionRecord
+	keyTranslated = "translated/" // TOPIC/GROUP: groupoffsets.Record
 )
 
 // Translated is a link whose records the caller copies with a producer, as MirrorMaker 2 does. The copies have other
@@ -133,10 +135,10 @@ func (t *Translated) HasClaims() bool { return len(t.Link.store.Names(keyClaim))
 
 // described returns the pairs whose settings both clusters report, and items for the others.
 func (t *Translated) described(ctx context.Context, pairs []*pair) (_ []*pair, failed Items, _ error) {
-	if err := t.Link.source.describe(ctx, byTopicName(sources(pairs))); err != nil {
+	if err := t.Link.source.Describe(ctx, byTopicName(sources(pairs))); err != nil {
 		return nil, nil, err
 	}
-	if err := t.Link.target.describe(ctx, byTopicName(targets(pairs))); err != nil {
+	if err := t.Link.target.Describe(ctx, byTopicName(targets(pairs))); err != nil {
 		return nil, nil, err
 	}
 	pairs = slices.DeleteFunc(pairs, func(p *pair) bool {
@@ -148,11 +150,11 @@ func (t *Translated) described(ctx context.Context, pairs []*pair) (_ []*pair, f
 	return pairs, failed, nil
 }
 
-func byTopicName(topics []*topic) map[string]*topic {
-	out := map[string]*topic{}
+func byTopicName(topics []*clusterapi.Topic) map[string]*clusterapi.Topic {
+	out := map[string]*clusterapi.Topic{}
 	for _, t := range topics {
 		if t != nil {
-			out[t.name] = t
+			out[t.Name] = t
 		}
 	}
 	return out

@@ -10,7 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 )
 
 // claim says that a Translated link writes to a target topic.
@@ -24,7 +25,7 @@ type claim struct {
 
 func (t *Translated) claimOf(p *pair) (c claim, valid bool) {
 	found := t.Link.store.Get(keyClaim+p.remote, &c)
-	return c, found && p.target != nil && c.TargetID == idText(p.target.id)
+	return c, found && p.target != nil && c.TargetID == idText(p.target.ID)
 }
 
 // verdict is what a Translated link may do with a target topic that exists.
@@ -47,7 +48,7 @@ type claimView struct {
 	upstream map[string][]string // see lineage
 }
 
-func (v *claimView) loops(p *pair) bool { return slices.Contains(v.upstream[p.name], v.target.id) }
+func (v *claimView) loops(p *pair) bool { return slices.Contains(v.upstream[p.name], v.target.ID) }
 
 func (v *claimView) judge(p *pair, as verdict) {
 	v.verdicts[p.name], p.relation = as, clashing
@@ -73,8 +74,8 @@ func (t *Translated) survey(ctx context.Context, scope Scope) (_ *claimView, err
 	}
 	var unclaimed []*pair
 	for _, name := range names {
-		p := &pair{name: name, remote: l.Remote(name), source: v.source.topics[name]}
-		p.target = v.target.topics[p.remote]
+		p := &pair{name: name, remote: l.Remote(name), source: v.source.Topics[name]}
+		p.target = v.target.Topics[p.remote]
 		switch c, claimed := t.claimOf(p); {
 		case Internal(name) || p.source == nil && !claimed:
 			continue
@@ -102,16 +103,18 @@ func (t *Translated) survey(ctx context.Context, scope Scope) (_ *claimView, err
 }
 
 // addClaimed adds the claimed topics that the source hides from the client, and returns the names of all.
-func (t *Translated) addClaimed(ctx context.Context, source *metadata) ([]string, error) {
+func (t *Translated) addClaimed(ctx context.Context, source *clusterapi.Metadata) ([]string, error) {
 	claimed, err := t.Claimed(ctx)
-	unlisted := slices.DeleteFunc(sortedKeys(claimed), func(name string) bool { return source.topics[name] != nil })
+	unlisted := slices.DeleteFunc(collect.SortedKeys(claimed), func(name string) bool {
+		return source.Topics[name] != nil
+	})
 	if err == nil && len(unlisted) > 0 {
-		var named *metadata
-		if named, err = t.Link.source.metadata(ctx, unlisted); err == nil {
-			maps.Copy(source.topics, named.topics)
+		var named *clusterapi.Metadata
+		if named, err = t.Link.source.Metadata(ctx, unlisted); err == nil {
+			maps.Copy(source.Topics, named.Topics)
 		}
 	}
-	return union(sortedKeys(source.topics), unlisted), err
+	return collect.Union(collect.SortedKeys(source.Topics), unlisted), err
 }
 
 // unrelated judges a topic that is not the link's. Without a store, one that got records would later seem inherited.
@@ -119,7 +122,7 @@ func (t *Translated) unrelated(p *pair) verdict {
 	if t.AdoptExisting {
 		return ownTopic
 	}
-	if t.MirrorMaker && len(p.target.leaders) >= len(p.source.leaders) && t.Link.store.Volatile() == nil {
+	if t.MirrorMaker && len(p.target.Leaders) >= len(p.source.Leaders) && t.Link.store.Volatile() == nil {
 		return sharedTopic
 	}
 	return foreignTopic
@@ -131,7 +134,7 @@ func (t *Translated) adopt(ctx context.Context, v *claimView, pairs []*pair) err
 	if len(pairs) == 0 {
 		return nil
 	}
-	marks, err := t.Link.target.marks(ctx, targets(pairs))
+	marks, err := t.Link.target.Marks(ctx, targets(pairs))
 	if err != nil {
 		return err
 	}
@@ -139,12 +142,12 @@ func (t *Translated) adopt(ctx context.Context, v *claimView, pairs []*pair) err
 	if err != nil {
 		return err
 	}
-	all := t.Link.target.bounds(ctx, targets(pairs))
+	all := t.Link.target.Bounds(ctx, targets(pairs))
 	for _, p := range pairs {
 		used, inherited, offline := rivals[p.remote], false, error(nil)
-		for i := range int32(len(p.target.leaders)) {
-			b := all[Partition{p.remote, i}]
-			used, offline = used || b.end > 0, cmp.Or(offline, b.err)
+		for i := range int32(len(p.target.Leaders)) {
+			b := all[Partition{Topic: p.remote, Partition: i}]
+			used, offline = used || b.End > 0, cmp.Or(offline, b.Err)
 		}
 		if used && !t.Link.store.has(keyClaim+p.remote) { // a void claim means that the copy was deleted
 			if inherited, err = t.Inherited(ctx, p.name); err != nil {
@@ -155,7 +158,7 @@ func (t *Translated) adopt(ctx context.Context, v *claimView, pairs []*pair) err
 		case marks[p.remote] != "":
 			v.judge(p, foreignTopic)
 		case !used && offline != nil:
-			p.relation, p.target.err = unreadable, offline
+			p.relation, p.target.Err = unreadable, offline
 		case !used || inherited:
 			v.judge(p, ownTopic)
 		default:
@@ -165,25 +168,12 @@ func (t *Translated) adopt(ctx context.Context, v *claimView, pairs []*pair) err
 	return nil
 }
 
-// marks returns mirror.source of the topics whose settings the client may describe.
-func (c *cluster) marks(ctx context.Context, topics []*topic) (map[string]string, error) {
-	blank, out := map[string]*topic{}, map[string]string{}
-	for _, t := range topics {
-		blank[t.name] = &topic{}
-	}
-	err := c.describe(ctx, blank, record.MirrorSource)
-	for name, t := range blank {
-		out[name] = t.settings.value(record.MirrorSource)
-	}
-	return out, err
-}
-
 // activeClaims returns the claims under which records are written to the topics of a cluster.
-func (s *Store) activeClaims(m *metadata) map[string]claim {
+func (s *Store) activeClaims(m *clusterapi.Metadata) map[string]claim {
 	out := map[string]claim{}
 	for _, name := range s.Names(keyClaim) {
 		var c claim
-		if t := m.topics[name]; t != nil && s.Get(keyClaim+name, &c) && c.TargetID == idText(t.id) &&
+		if t := m.Topics[name]; t != nil && s.Get(keyClaim+name, &c) && c.TargetID == idText(t.ID) &&
 			c.Upstream != nil && !s.has(keyPromoted+name) {
 			out[name] = c
 		}
@@ -192,7 +182,7 @@ func (s *Store) activeClaims(m *metadata) map[string]claim {
 }
 
 // rivals returns the target topics that other links write to.
-func (t *Translated) rivals(ctx context.Context, target *metadata) (map[string]bool, error) {
+func (t *Translated) rivals(ctx context.Context, target *clusterapi.Metadata) (map[string]bool, error) {
 	out := map[string]bool{}
 	return out, t.Link.eachOther(ctx, target, func(s *Store) {
 		for topic := range s.activeClaims(target) {
@@ -203,9 +193,9 @@ func (t *Translated) rivals(ctx context.Context, target *metadata) (map[string]b
 
 // lineage returns, for each source topic that is a copy, the IDs of the clusters that its records come from. It reads
 // the state topics of the links into the source, as far as the client may.
-func (t *Translated) lineage(ctx context.Context, source *metadata) (map[string][]string, error) {
+func (t *Translated) lineage(ctx context.Context, source *clusterapi.Metadata) (map[string][]string, error) {
 	out, bound := map[string][]string{}, map[string]string{}
-	for name, state := range source.topics {
+	for name, state := range source.Topics {
 		alias, ok := AliasOf(name)
 		if !ok {
 			continue
@@ -214,28 +204,28 @@ func (t *Translated) lineage(ctx context.Context, source *metadata) (map[string]
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
 			continue
 		} else if err != nil {
-			return nil, t.Link.source.wrap("looking for loops", err)
+			return nil, t.Link.source.Wrap("looking for loops", err)
 		}
 		bound[alias] = s.SourceID()
 		for topic, c := range s.activeClaims(source) {
-			out[topic] = union(out[topic], c.Upstream)
+			out[topic] = collect.Union(out[topic], c.Upstream)
 		}
 	}
 	if len(bound) == 0 {
 		return out, nil
 	}
-	marks, err := t.Link.source.marks(ctx, slices.Collect(maps.Values(source.topics)))
+	marks, err := t.Link.source.Marks(ctx, slices.Collect(maps.Values(source.Topics)))
 	for name, mark := range marks {
 		if alias, _, _ := strings.Cut(mark, "/"); bound[alias] != "" {
-			out[name] = union(out[name], []string{bound[alias]})
+			out[name] = collect.Union(out[name], []string{bound[alias]})
 		}
 	}
 	return out, err
 }
 
-func (t *Translated) upstreamStore(ctx context.Context, alias string, state *topic) (*Store, error) {
+func (t *Translated) upstreamStore(ctx context.Context, alias string, state *clusterapi.Topic) (*Store, error) {
 	if s := t.upstream[alias]; s != nil {
-		if !s.values.replacedBy(state.id) {
+		if !s.values.ReplacedBy(state.ID) {
 			return s, s.Refresh(ctx)
 		}
 		s.Close()
@@ -259,8 +249,8 @@ func (t *Translated) storeClaims(ctx context.Context, v *claimView) error {
 		c, claimed := t.claimOf(p)
 		switch as := v.verdicts[p.name]; {
 		case as.writes():
-			upstream := union(v.upstream[p.name], []string{v.source.id})
-			records[keyClaim+p.remote] = claim{p.name, idText(p.target.id), as == sharedTopic, upstream}
+			upstream := collect.Union(v.upstream[p.name], []string{v.source.ID})
+			records[keyClaim+p.remote] = claim{p.name, idText(p.target.ID), as == sharedTopic, upstream}
 			if !claimed || c.Upstream == nil {
 				fresh = append(fresh, p)
 			}
@@ -276,7 +266,7 @@ func (t *Translated) storeClaims(ctx context.Context, v *claimView) error {
 	if err := t.Link.store.commit(ctx, records); err != nil || len(fresh) == 0 {
 		return err
 	}
-	source, err := t.Link.source.metadata(ctx, nil)
+	source, err := t.Link.source.Metadata(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -295,11 +285,11 @@ func (t *Translated) storeClaims(ctx context.Context, v *claimView) error {
 
 // Chained reports whether the source is the target of a link, so that a loop can form.
 func (t *Translated) Chained(ctx context.Context) (bool, error) {
-	source, err := t.Link.source.metadata(ctx, nil)
+	source, err := t.Link.source.Metadata(ctx, nil)
 	if err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(sortedKeys(source.topics), func(name string) bool {
+	return slices.ContainsFunc(collect.SortedKeys(source.Topics), func(name string) bool {
 		_, ok := AliasOf(name)
 		return ok
 	}), nil

@@ -6,6 +6,9 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/groupoffsets"
 	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
@@ -21,22 +24,22 @@ func (t *Translated) Wanted(group string, p Partition) (offset int64, ok bool) {
 }
 
 func (g *groupTopic) translatedKey() string {
-	return keyTranslated + g.pair.remote + "/" + g.group.name
+	return keyTranslated + g.pair.remote + "/" + g.group.Name
 }
 
 // syncGroups gives groups the translations of their positions.
 func (t *Translated) syncGroups(ctx context.Context, v *view, apply bool) (out Items, _ error) {
 	l, recorded := t.Link, t.recordedTopics(v)
-	source, err := l.source.groups(ctx, sortedKeys(recorded), l.wantsGroup)
+	source, err := l.source.Groups(ctx, collect.SortedKeys(recorded), l.wantsGroup)
 	if err != nil {
 		return nil, err
 	}
 	var named []string // see Link.syncGroups
 	if apply {
-		named = sortedKeys(source)
+		named = collect.SortedKeys(source)
 	}
 	wanted := func(name string) bool { return source[name] != nil && l.wantsGroup(name) }
-	target, err := l.target.groups(ctx, named, wanted)
+	target, err := l.target.Groups(ctx, named, wanted)
 	if err == nil && !apply {
 		err = l.store.Refresh(ctx)
 	}
@@ -44,12 +47,12 @@ func (t *Translated) syncGroups(ctx context.Context, v *view, apply bool) (out I
 		return nil, err
 	}
 	var work []*groupTopic
-	for _, name := range sortedKeys(source) {
-		if g := source[name]; g.share() && t.MirrorMaker {
-			out = append(out, g.item().with(LeftOut, "MirrorMaker 2 copies no share groups"))
+	for _, name := range collect.SortedKeys(source) {
+		if g := source[name]; g.Share() && t.MirrorMaker {
+			out = append(out, groupItem(g).with(LeftOut, "MirrorMaker 2 copies no share groups"))
 			continue
 		}
-		list, items := l.groupTopics(v, source[name], cmp.Or(target[name], &group{}), recorded[name])
+		list, items := l.groupTopics(v, source[name], cmp.Or(target[name], &clusterapi.Group{}), recorded[name])
 		work, out = append(work, list...), append(out, items...)
 	}
 	t.decidePositions(ctx, work, apply)
@@ -59,17 +62,17 @@ func (t *Translated) syncGroups(ctx context.Context, v *view, apply bool) (out I
 		}
 	}
 	for _, g := range work {
-		if !apply && g.state != Pending && !maps.Equal(g.want, g.target) {
-			g.state, g.reason = Pending, "its offsets are not synchronized yet"
+		if !apply && g.State != Pending && !maps.Equal(g.Want, g.Target) {
+			g.State, g.Reason = Pending, "its offsets are not synchronized yet"
 		}
-		if g.state != Copied {
-			out = append(out, g.group.item().with(g.state, "topic %s: %s", g.pair.name, g.reason))
+		if g.State != Copied {
+			out = append(out, groupItem(g.group).with(g.State, "topic %s: %s", g.pair.name, g.Reason))
 		}
 	}
 	return out, err
 }
 
-// recordedTopics returns the source topics that have a positionRecord, by group.
+// recordedTopics returns the source topics that have a groupoffsets.Record, by group.
 func (t *Translated) recordedTopics(v *view) map[string][]string {
 	names, out := map[string]string{}, map[string][]string{}
 	for _, p := range v.in(following) {
@@ -96,43 +99,45 @@ func (t *Translated) decidePositions(ctx context.Context, work []*groupTopic, ap
 	}
 	t.wanted = map[groupPartition]int64{}
 	for _, g := range work {
-		var stored positionRecord
-		if t.Link.store.Get(g.translatedKey(), &stored) && stored.TopicID == g.record.TopicID {
-			g.record = stored
+		var stored groupoffsets.Record
+		if t.Link.store.Get(g.translatedKey(), &stored) && stored.TopicID == g.Record.TopicID {
+			g.Record = stored
 		}
-		g.lanes = logsOf(lanes[g.pair])
-		g.record.Share = g.group.share() || g.group.kind == "" && stored.Share
-		if g.moved {
-			g.positionDecision = positionDecision{state: Copied, want: g.target}
-			if len(g.source) > 0 && !maps.Equal(g.source, g.record.Source) && !g.record.InUse {
-				g.state, g.reason = Changed, "its offsets on the source have changed since they were last copied"
+		g.Partitions = logsOf(lanes[g.pair])
+		g.Record.Share = g.group.Share() || g.group.Kind == "" && stored.Share
+		if g.Moved {
+			g.Decision = groupoffsets.Decision{State: Copied, Want: g.Target}
+			if len(g.Source) > 0 && !maps.Equal(g.Source, g.Record.Source) && !g.Record.InUse {
+				g.State, g.Reason = Changed, "its offsets on the source have changed since they were last copied"
 			}
 			continue
 		}
-		g.positionDecision = translatedFacts{g.positionFacts, t.translate(ctx, g), t.MirrorMaker}.decide()
+		g.Decision = groupoffsets.TranslatedFacts{
+			Facts: g.Facts, Translated: t.translate(ctx, g), MirrorMaker: t.MirrorMaker,
+		}.Decide()
 		t.Link.limitRewind(g, apply)
-		for p, at := range g.want {
-			if g.follow {
-				t.wanted[groupPartition{g.group.name, Partition{g.pair.remote, p}}] = at.Offset
+		for p, at := range g.Want {
+			if g.Follow {
+				t.wanted[groupPartition{g.group.Name, Partition{Topic: g.pair.remote, Partition: p}}] = at.Offset
 			}
 		}
 	}
 }
 
-func (t *Translated) translate(ctx context.Context, g *groupTopic) positions {
-	out := positions{}
-	for _, n := range g.lanes {
-		at, ok := g.source[n.from.partition]
-		if !ok || n.err != nil || n.to.topic == nil {
+func (t *Translated) translate(ctx context.Context, g *groupTopic) clusterapi.Positions {
+	out := clusterapi.Positions{}
+	for _, n := range g.Partitions {
+		at, ok := g.Source[n.SourceLog.Partition]
+		if !ok || n.Err != nil || n.TargetLog.Topic == nil {
 			continue
 		}
-		known := t.Translate(g.group.name, n.from.key(), at.Offset)
+		known := t.Translate(g.group.Name, n.SourceLog.Key(), at.Offset)
 		if t.Precise {
-			known = known.counted(ctx, n.from, at.Offset)
+			known = known.counted(ctx, n.SourceLog, at.Offset)
 		}
-		at.Offset = known.within(at.Offset, n.source, n.target)
+		at.Offset = known.within(at.Offset, n.Source, n.Target)
 		if at.Offset >= 0 {
-			out[n.from.partition] = at
+			out[n.SourceLog.Partition] = at
 		}
 	}
 	return out
@@ -143,30 +148,30 @@ func (t *Translated) translate(ctx context.Context, g *groupTopic) positions {
 func (t *Translated) writePositions(ctx context.Context, work []*groupTopic) error {
 	l, records := t.Link, map[string]any{}
 	for _, g := range work {
-		if g.follow && !maps.Equal(g.want, g.target) {
-			invariant.Check(!g.active && !g.moved, "replacing the offsets of group %s, which is in use", g.group.name)
-			g.record.Written, g.record.InUse = []positions{g.target, g.want}, false
-			records[g.translatedKey()] = g.record
+		if g.Follow && !maps.Equal(g.Want, g.Target) {
+			invariant.Check(!g.Active && !g.Moved, "replacing the offsets of group %s, which is in use", g.group.Name)
+			g.Record.Written, g.Record.InUse = []clusterapi.Positions{g.Target, g.Want}, false
+			records[g.translatedKey()] = g.Record
 		}
 	}
 	if err := l.store.commit(ctx, records); err != nil {
 		return err
 	}
-	for i, err := range parallel(work, func(g *groupTopic) error {
-		if maps.Equal(g.want, g.target) {
+	for i, err := range collect.Parallel(work, func(g *groupTopic) error {
+		if maps.Equal(g.Want, g.Target) {
 			return nil
 		}
-		return l.target.setPositions(ctx, g.group.name, g.record.Share, g.pair.target, g.target, g.want)
+		return l.target.SetPositions(ctx, g.group.Name, g.Record.Share, g.pair.target, g.Target, g.Want)
 	}) {
 		g := work[i]
 		if err != nil {
-			g.state, g.reason = stateOf(err), err.Error()
-		} else if g.follow {
-			g.record.Source, g.record.Written = g.source, []positions{g.want}
+			g.State, g.Reason = stateOf(err), err.Error()
+		} else if g.Follow {
+			g.Record.Source, g.Record.Written = g.Source, []clusterapi.Positions{g.Want}
 		}
-		g.record.InUse = g.record.InUse && !g.follow || g.active
-		records[g.translatedKey()] = g.record
-		if len(g.source)+len(g.target) == 0 {
+		g.Record.InUse = g.Record.InUse && !g.Follow || g.Active
+		records[g.translatedKey()] = g.Record
+		if len(g.Source)+len(g.Target) == 0 {
 			records[g.translatedKey()] = nil
 		}
 	}

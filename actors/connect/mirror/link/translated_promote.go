@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/logpair"
 )
 
 // OpenTransactions reports the source's open transactions in these topics, and in the offsets of their groups.
@@ -15,7 +17,7 @@ func (t *Translated) OpenTransactions(ctx context.Context, topics []string) (out
 	if err != nil {
 		return nil, err
 	}
-	a, err := t.Link.source.activity(ctx, sources(v.in(missing, following, clashing)), nil, t.Link.wantsGroup)
+	a, err := observeActivity(ctx, t.Link.source, sources(v.in(missing, following, clashing)), nil, t.Link.wantsGroup)
 	for _, i := range a.busy.In(Pending) {
 		if i.Kind != KindMembers {
 			out = append(out, i)
@@ -34,17 +36,21 @@ func (t *Translated) MissedTombstones(ctx context.Context, topics []string) (Ite
 	pairs, out, err := t.described(ctx, v.in(following))
 	out = out.leftOut("its keys were not compared")
 	for _, n := range t.Link.lanes(ctx, pairs) {
-		if !n.from.topic.compacts() || n.to.topic == nil || n.from.topic.deletes() && n.source.start > 0 {
+		source := n.SourceLog.Topic
+		if !source.Compacts() || n.TargetLog.Topic == nil || source.Deletes() && n.Source.Start > 0 {
 			continue
 		}
-		count, first := 0, n.target.end
-		sides := [2]keyRange{{n.from, n.source.start, n.source.stable}, {n.to, n.target.start, n.target.stable}}
-		failure := compareKeys(ctx, sides, keysMax, func(v [2]keyVersion) {
-			if v[0].value == 0 && v[1].value != 0 {
-				count, first = count+1, min(first, v[1].offset)
+		count, first := 0, n.Target.End
+		sides := [2]logpair.KeyRange{
+			{Log: n.SourceLog, First: n.Source.Start, End: n.Source.Stable},
+			{Log: n.TargetLog, First: n.Target.Start, End: n.Target.Stable},
+		}
+		failure := logpair.CompareKeys(ctx, sides, logpair.KeysMax, func(v [2]logpair.KeyVersion) {
+			if v[0].Value == 0 && v[1].Value != 0 {
+				count, first = count+1, min(first, v[1].Offset)
 			}
 		})
-		if failure = cmp.Or(n.err, failure); failure != nil {
+		if failure = cmp.Or(n.Err, failure); failure != nil {
 			out = append(out, n.problem(failure))
 		} else if count > 0 {
 			out = append(out, n.item(Failed, "keys are live only on the target (%d, the first at offset %d): "+
@@ -87,13 +93,13 @@ func (t *Translated) Promote(ctx context.Context, topics []string) (out Items, _
 	} else if err != nil {
 		return nil, err
 	}
-	for _, err := range l.target.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes, false) {
+	for _, err := range l.target.AlterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes, false) {
 		if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return nil, err
 		}
 	}
 	if records[keyPromoted+SchemasTopic] != nil {
-		if err := l.target.openRegistry(ctx); err != nil {
+		if err := openRegistry(ctx, l.target); err != nil {
 			return nil, err
 		}
 	}

@@ -8,30 +8,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/groupoffsets"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/logpair"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
 func TestMirrorsPlanTheSettingsOfTheirMode(t *testing.T) {
 	const own, static, builtIn = kmsg.ConfigSourceDynamicTopicConfig, kmsg.ConfigSourceStaticBrokerConfig,
 		kmsg.ConfigSourceDefaultConfig
-	p := &pair{source: &topic{settings: settings{
-		{"retention.ms", "-1", static}, {"flush.ms", "9", builtIn}, {"min.insync.replicas", "3", own},
-		{"message.timestamp.type", "LogAppendTime", own}, {"schema.registry.store", "true", own},
+	p := &pair{source: &clusterapi.Topic{Settings: clusterapi.Settings{
+		{Key: "retention.ms", Value: "-1", Origin: static},
+		{Key: "flush.ms", Value: "9", Origin: builtIn},
+		{Key: "min.insync.replicas", Value: "3", Origin: own},
+		{Key: "message.timestamp.type", Value: "LogAppendTime", Origin: own},
+		{Key: "schema.registry.store", Value: "true", Origin: own},
 	}}}
-	target := settings{
-		{"retention.ms", "7", builtIn}, {"flush.ms", "1", own}, {"min.insync.replicas", "1", builtIn},
-		{"message.timestamp.type", "CreateTime", builtIn}, {"schema.registry.store", "false", builtIn},
+	target := clusterapi.Settings{
+		{Key: "retention.ms", Value: "7", Origin: builtIn},
+		{Key: "flush.ms", Value: "1", Origin: own},
+		{Key: "min.insync.replicas", Value: "1", Origin: builtIn},
+		{Key: "message.timestamp.type", Value: "CreateTime", Origin: builtIn},
+		{Key: "schema.registry.store", Value: "false", Origin: builtIn},
 	}
 	check := func(mode string, changes map[string]*string, want string) {
 		var got []string
-		for _, key := range sortedKeys(changes) {
-			got = append(got, key+"="+text(changes[key]))
+		for _, key := range collect.SortedKeys(changes) {
+			got = append(got, key+"="+clusterapi.Text(changes[key]))
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %s", mode, got)
 		}
 	}
-	l, accepts := &Link{}, func(setting) error { return nil }
+	l, accepts := &Link{}, func(clusterapi.Setting) error { return nil }
 	l.ExcludeSetting = func(string) string { return "" }
 	plan, deferred := (&Translated{Link: l}).planSettings(p, target, 2, accepts)
 	check("flags", plan.changes, "flush.ms=9 message.timestamp.type=CreateTime min.insync.replicas=2 retention.ms=-1")
@@ -45,11 +55,11 @@ func TestMirrorsPlanTheSettingsOfTheirMode(t *testing.T) {
 }
 
 func TestTranslatedGroupsChangeOnlyWhereTheyAreTheMirrors(t *testing.T) {
-	at := func(offset int64) positions {
+	at := func(offset int64) clusterapi.Positions {
 		if offset < 0 {
-			return positions{}
+			return clusterapi.Positions{}
 		}
-		return positions{0: {Offset: offset}}
+		return clusterapi.Positions{0: {Offset: offset}}
 	}
 	for name, c := range map[string]struct { // the link last wrote 40 for 50
 		source, translated, target int64
@@ -66,15 +76,16 @@ func TestTranslatedGroupsChangeOnlyWhereTheyAreTheMirrors(t *testing.T) {
 		"used, advanced":              {60, 45, 41, false, false, 41},
 		"used, advanced, with a file": {60, 45, 41, false, true, 45},
 	} {
-		f := translatedFacts{positionFacts{
-			source: at(c.source), target: at(c.target), active: c.active, lanes: []*logPair{{target: bounds{start: 2}}},
-			record: positionRecord{Source: at(50), Written: []positions{at(40)}},
-		}, at(c.translated), c.mirrorMaker}
-		if got := f.decide(); !maps.Equal(got.want, at(c.want)) {
+		f := groupoffsets.TranslatedFacts{Facts: groupoffsets.Facts{
+			Source: at(c.source), Target: at(c.target), Active: c.active,
+			Partitions: []*logpair.Logs{{Target: clusterapi.Bounds{Start: 2}}},
+			Record:     groupoffsets.Record{Source: at(50), Written: []clusterapi.Positions{at(40)}},
+		}, Translated: at(c.translated), MirrorMaker: c.mirrorMaker}
+		if got := f.Decide(); !maps.Equal(got.Want, at(c.want)) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
-	if got := (Translation{Target: 101}).within(10, bounds{end: 20}, bounds{end: 50}); got != -1 {
+	if got := (Translation{Target: 101}).within(10, clusterapi.Bounds{End: 20}, clusterapi.Bounds{End: 50}); got != -1 {
 		t.Errorf("an offset after the end of the copy becomes %d", got)
 	}
 }
@@ -91,17 +102,10 @@ func TestMarksOfReleasedMirrorsAreRecognized(t *testing.T) {
 		{"A/t/" + one.String(), one, following}, {"A/t/" + one.String(), other, orphaned},
 		{"C/t", one, clashing}, {"A/t2/id", one, clashing}, {"", one, clashing},
 	} {
-		target := &topic{settings: settings{{key: record.MirrorSource, value: c.mark}}}
-		if got := (&pair{name: "t", source: &topic{id: c.id}, target: target}).relate("A", false); got != c.want {
+		target := &clusterapi.Topic{Settings: clusterapi.Settings{{Key: record.MirrorSource, Value: c.mark}}}
+		p := &pair{name: "t", source: &clusterapi.Topic{ID: c.id}, target: target}
+		if got := p.relate("A", false); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
-	}
-}
-
-func TestCompactionIsNotTakenForDivergence(t *testing.T) {
-	b := record.NewBuilder(record.Options{})
-	b.Append(1000, []byte("k"), []byte("v"), nil)
-	if whole, err := b.Build(); err != nil || compareBatches(whole, whole.Emptied()) != cleaned {
-		t.Errorf("the batches differ: %v", err)
 	}
 }

@@ -9,6 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/clusterapi"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/topicconfig"
 )
 
 // syncTopics creates, claims and extends copies.
@@ -35,8 +38,8 @@ func (t *Translated) syncTopics(ctx context.Context, v *claimView, apply bool) (
 			i = p.transferItem()
 		case p.relation == clashing:
 			i = v.verdicts[p.name].item(p)
-		case len(p.target.leaders) > len(p.source.leaders):
-			i = i.with(Changed, "the target has %d partitions, so keys map to other partitions", len(p.target.leaders))
+		case len(p.target.Leaders) > len(p.source.Leaders):
+			i = i.with(Changed, "the target has %d partitions, so keys map to other partitions", len(p.target.Leaders))
 		default:
 			i = t.Link.extend(ctx, p, apply)
 		}
@@ -72,9 +75,9 @@ func (t *Translated) createTopics(ctx context.Context, v *claimView, apply bool)
 	if err != nil {
 		return nil, err
 	}
-	drafts, err := t.drafts(ctx, pairs, len(v.target.brokers))
+	drafts, err := t.drafts(ctx, pairs, len(v.target.Brokers))
 	if err == nil {
-		err = l.target.create(ctx, drafts, !apply)
+		err = l.target.Create(ctx, drafts, !apply)
 	}
 	if err != nil {
 		return out, err
@@ -82,21 +85,21 @@ func (t *Translated) createTopics(ctx context.Context, v *claimView, apply bool)
 	created := map[string]int{}
 	for i, p := range pairs {
 		switch d := drafts[i]; {
-		case d.err != nil && !errors.Is(d.err, kerr.TopicAlreadyExists):
-			out = append(out, p.item().with(stateOf(d.err), "%v", l.target.wrap("creating it", d.err)))
-		case d.err != nil || !apply:
+		case d.Err != nil && !errors.Is(d.Err, kerr.TopicAlreadyExists):
+			out = append(out, p.item().with(stateOf(d.Err), "%v", l.target.Wrap("creating it", d.Err)))
+		case d.Err != nil || !apply:
 			out = append(out, p.item().with(Pending, notOnTarget))
 		default:
-			created[p.remote] = d.partitions
+			created[p.remote] = d.Partitions
 		}
 	}
 	if len(created) == 0 {
 		return out, nil
 	}
-	topics, err := l.target.await(ctx, created) // if this fails, the next survey adopts the empty topics
+	topics, err := l.target.Await(ctx, created) // if this fails, the next survey adopts the empty topics
 	for _, p := range pairs {
 		if made := topics[p.remote]; made != nil && err == nil {
-			p.target, v.target.topics[p.remote] = made, made
+			p.target, v.target.Topics[p.remote] = made, made
 			v.judge(p, ownTopic)
 		}
 	}
@@ -104,39 +107,27 @@ func (t *Translated) createTopics(ctx context.Context, v *claimView, apply bool)
 }
 
 // drafts learns the target's defaults from a validation without settings.
-func (t *Translated) drafts(ctx context.Context, pairs []*pair, brokers int) (out []*draft, _ error) {
+func (t *Translated) drafts(ctx context.Context, pairs []*pair, brokers int) (out []*clusterapi.Draft, _ error) {
 	l := t.Link
-	replicas := func(p *pair) int16 { return cmp.Or(l.Replicas, int16(min(p.source.replicas, brokers))) }
+	replicas := func(p *pair) int16 { return cmp.Or(l.Replicas, int16(min(p.source.Replicas, brokers))) }
 	for _, p := range pairs {
-		out = append(out, &draft{name: p.remote, partitions: len(p.source.leaders), replicas: replicas(p)})
+		out = append(out, &clusterapi.Draft{Name: p.remote, Partitions: len(p.source.Leaders), Replicas: replicas(p)})
 	}
-	if err := l.target.create(ctx, out, true); err != nil {
+	if err := l.target.Create(ctx, out, true); err != nil {
 		return nil, err
 	}
 	for i, p := range pairs {
 		d := out[i]
-		d.replicas = replicas(p)
-		if len(d.result) == 0 {
-			d.result = assumedDefaults(p.source.settings)
+		d.Replicas = replicas(p)
+		if len(d.Result) == 0 {
+			d.Result = topicconfig.AssumedDefaults(p.source.Settings)
 		}
-		plan, _ := t.planSettings(p, d.result, int(d.replicas), func(s setting) error {
-			return l.refusal(ctx, s, d.name, false)
+		plan, _ := t.planSettings(p, d.Result, int(d.Replicas), func(s clusterapi.Setting) error {
+			return l.refusal(ctx, s, d.Name, false)
 		})
-		d.settings = plan.changes
+		d.Settings = plan.changes
 	}
 	return out, nil
-}
-
-// assumedDefaults stands for a target that does not report its defaults, as before Kafka 2.4.
-func assumedDefaults(source settings) (out settings) {
-	source, _ = forKafka4(source)
-	for _, s := range source {
-		if s.origin != kmsg.ConfigSourceDefaultConfig {
-			s = setting{s.key, "", kmsg.ConfigSourceDefaultConfig}
-		}
-		out = append(out, s)
-	}
-	return out
 }
 
 // untilPromotion has the values that let a producer write old records with their timestamps.
@@ -146,38 +137,39 @@ var untilPromotion = map[string]string{
 
 // planSettings is Link.planSettings for a topic that a producer writes. It also returns the settings that must wait
 // for the promotion.
-func (t *Translated) planSettings(p *pair, target settings, replicas int, refusal func(setting) error,
+func (t *Translated) planSettings(p *pair, target clusterapi.Settings, replicas int,
+	refusal func(clusterapi.Setting) error,
 ) (_ settingsPlan, deferred map[string]*string) {
-	source, notes := forKafka4(p.source.settings)
+	source, notes := topicconfig.ForKafka4(p.source.Settings)
 	deferred = map[string]*string{}
-	var kept, inherited settings
+	var kept, inherited clusterapi.Settings
 	for _, s := range source {
-		minimum, _ := strconv.Atoi(s.value)
-		_, known := target.find(s.key)
-		switch meanwhile, waits := untilPromotion[s.key]; {
-		case t.Link.ExcludeSetting(s.key) != "" || !known || !userOwns(s.key):
-		case t.MirrorMaker && (s.origin == kmsg.ConfigSourceStaticBrokerConfig ||
-			s.origin == kmsg.ConfigSourceDefaultConfig && t.Link.TargetDefaults):
+		minimum, _ := strconv.Atoi(s.Value)
+		_, known := target.Find(s.Key)
+		switch meanwhile, waits := untilPromotion[s.Key]; {
+		case t.Link.ExcludeSetting(s.Key) != "" || !known || !userOwns(s.Key):
+		case t.MirrorMaker && (s.Origin == kmsg.ConfigSourceStaticBrokerConfig ||
+			s.Origin == kmsg.ConfigSourceDefaultConfig && t.Link.TargetDefaults):
 			inherited = append(inherited, s)
 			continue
 		case t.MirrorMaker:
-		case waits && s.value != meanwhile:
-			deferred[s.key], s.value = new(s.value), meanwhile
-			notes[s.key] = "it is " + *deferred[s.key] + " from the promotion on"
-		case s.key == "min.insync.replicas" && 0 < replicas && replicas < minimum:
-			s.value, notes[s.key] = strconv.Itoa(replicas), "lowered from "+s.value+" to the replication factor"
+		case waits && s.Value != meanwhile:
+			deferred[s.Key], s.Value = new(s.Value), meanwhile
+			notes[s.Key] = "it is " + *deferred[s.Key] + " from the promotion on"
+		case s.Key == "min.insync.replicas" && 0 < replicas && replicas < minimum:
+			s.Value, notes[s.Key] = strconv.Itoa(replicas), "lowered from "+s.Value+" to the replication factor"
 		}
 		kept = append(kept, s)
 	}
-	plan := t.Link.planSettings(&pair{name: p.name, source: &topic{settings: kept}}, target, refusal)
+	plan := t.Link.planSettings(&pair{name: p.name, source: &clusterapi.Topic{Settings: kept}}, target, refusal)
 	for _, s := range inherited {
-		has, _ := target.find(s.key)
-		delete(notes, s.key)
-		if s.origin == kmsg.ConfigSourceDefaultConfig && has.explicit() {
-			plan.changes[s.key] = nil
-		} else if has.value != s.value {
-			plan.settled = append(plan.settled, item(KindSetting, p.name+"/"+s.key).with(LeftOut,
-				"a broker default: %q on the source, %q on the target", s.value, has.value))
+		has, _ := target.Find(s.Key)
+		delete(notes, s.Key)
+		if s.Origin == kmsg.ConfigSourceDefaultConfig && has.Explicit() {
+			plan.changes[s.Key] = nil
+		} else if has.Value != s.Value {
+			plan.settled = append(plan.settled, item(KindSetting, p.name+"/"+s.Key).with(LeftOut,
+				"a broker default: %q on the source, %q on the target", s.Value, has.Value))
 		}
 	}
 	for key, note := range notes {
@@ -191,7 +183,7 @@ func (t *Translated) syncSettings(ctx context.Context, v *view, apply bool) (Ite
 	pairs, out, err := t.described(ctx, v.in(following))
 	plans, changes, records := map[string]settingsPlan{}, map[string]map[string]*string{}, map[string]any{}
 	for _, p := range pairs {
-		plan, deferred := t.planSettings(p, p.target.settings, p.target.replicas, func(s setting) error {
+		plan, deferred := t.planSettings(p, p.target.Settings, p.target.Replicas, func(s clusterapi.Setting) error {
 			return l.refusal(ctx, s, p.remote, true)
 		})
 		plans[p.remote] = plan
@@ -206,7 +198,7 @@ func (t *Translated) syncSettings(ctx context.Context, v *view, apply bool) (Ite
 	if apply && err == nil {
 		err = l.store.commit(ctx, records)
 	}
-	failures := l.target.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes, false)
+	failures := l.target.AlterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes, false)
 	for name, plan := range plans {
 		out = append(out, plan.items(apply, failures[name])...)
 	}

@@ -7,33 +7,20 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link/internal/collect"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/scramusers"
 )
 
-// users returns the credentials by USER/MECHANISM.
-func (c *cluster) users(ctx context.Context) (map[string]scramusers.Credential, error) {
-	if ok, err := c.supports(ctx, kmsg.DescribeUserSCRAMCredentials, 0); !ok {
-		return nil, err
-	}
-	all, err := scramusers.List(ctx, c)
-	out := map[string]scramusers.Credential{}
-	for _, u := range all {
-		out[u.User+"/"+u.Mechanism.String()] = u
-	}
-	return out, c.wrap("describing users (DESCRIBE on the cluster)", err)
-}
-
 // syncUsers imports credentials. It never replaces one that it did not import.
 func (l *Link) syncUsers(ctx context.Context, _ *view, apply bool) (out Items, _ error) {
 	const prefix = keyOwned + "user/" // the value is a digest of the imported salt
-	source, err := l.source.users(ctx)
+	source, err := l.source.Users(ctx)
 	if err != nil {
 		return nil, err
 	}
-	target, err := l.target.users(ctx)
+	target, err := l.target.Users(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +34,7 @@ func (l *Link) syncUsers(ctx context.Context, _ *view, apply bool) (out Items, _
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range union(sortedKeys(source), l.store.Names(prefix)) {
+	for _, name := range collect.Union(collect.SortedKeys(source), l.store.Names(prefix)) {
 		var imported string
 		owned, i := l.store.Get(prefix+name, &imported), item(KindUser, name)
 		c, known := given[name]
@@ -120,6 +107,6 @@ func (l *Link) importUser(ctx context.Context, key, digest string, c Credential)
 }
 
 func (l *Link) deleteUser(ctx context.Context, u scramusers.Credential) error {
-	results, err := l.target.admin.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: u.User, Mechanism: u.Mechanism}}, nil)
-	return l.target.wrap("deleting the user", errors.Join(err, results.Error()))
+	results, err := l.target.Admin.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: u.User, Mechanism: u.Mechanism}}, nil)
+	return l.target.Wrap("deleting the user", errors.Join(err, results.Error()))
 }
