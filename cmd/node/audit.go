@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/controller"
+	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
 )
 
 // ErrAudit is why a node does not start that could not say what happens there.
@@ -22,7 +23,7 @@ var ErrAudit = errors.New("cannot write the audit trail")
 
 // auditing is the audit trail of a node.
 type auditing struct {
-	*serviceHost
+	*optional.Host
 	fs      env.FS
 	trail   *audit.Trail // the auditor's, while there is one
 	auditor actors.PID
@@ -33,7 +34,7 @@ type auditing struct {
 // start goes on with the trail in audit.dir, if there is to be one.
 // A node that cannot keep its trail does not start.
 func (a *auditing) start(version string) error {
-	dir, topic := a.settings.String("audit.dir"), a.settings.String("audit.topic")
+	dir, topic := a.Settings.String("audit.dir"), a.Settings.String("audit.topic")
 	switch fault := controller.CheckTopicName(topic); {
 	case topic == "":
 	case dir == "":
@@ -46,9 +47,9 @@ func (a *auditing) start(version string) error {
 	}
 	var torn int64
 	var err error
-	a.fs, err = a.env.OpenFS(dir)
+	a.fs, err = a.Env.OpenFS(dir)
 	if err == nil {
-		a.trail, torn, err = audit.Open(a.fs, a.settings.Int("audit.retention.bytes"))
+		a.trail, torn, err = audit.Open(a.fs, a.Settings.Int("audit.retention.bytes"))
 	}
 	if err != nil {
 		return fmt.Errorf("%w in %s: %w", ErrAudit, dir, err)
@@ -56,11 +57,11 @@ func (a *auditing) start(version string) error {
 	if topic != "" {
 		a.cursor = audit.OpenCursor(a.fs, a.trail.Head().Number)
 	}
-	a.auditor, err = a.system.Spawn(cluster.NewAuditor(a.trail))
+	a.auditor, err = a.System.Spawn(cluster.NewAuditor(a.trail))
 	if err != nil {
 		return err
 	}
-	a.sink = cluster.AuditSink(a.system, a.auditor)
+	a.sink = cluster.AuditSink(a.System, a.auditor)
 	a.record(audit.EventStart, slog.String("version", version), slog.Int64("torn", torn))
 	return nil
 }
@@ -70,15 +71,15 @@ func (a *auditing) startCopy(routes client.Routes) {
 	if a.cursor == nil {
 		return
 	}
-	c := cluster.AuditCopy{Node: a.id.node, Topic: a.settings.String("audit.topic"), Cursor: a.cursor,
-		Routes: routes, Controller: a.controller}
-	if copier, err := a.system.Spawn(cluster.NewAuditCopier(c)); err == nil { // else the node is stopping
-		a.system.Send(a.auditor, cluster.FollowTrail{By: copier})
+	c := cluster.AuditCopy{Node: a.Node, Topic: a.Settings.String("audit.topic"), Cursor: a.cursor,
+		Routes: routes, Controller: a.Controller}
+	if copier, err := a.System.Spawn(cluster.NewAuditCopier(c)); err == nil { // else the node is stopping
+		a.System.Send(a.auditor, cluster.FollowTrail{By: copier})
 	}
 }
 
 func (a *auditing) record(event string, attrs ...slog.Attr) {
-	a.sink(audit.Entry{Time: a.env.Clock.Now(), Event: event, Attrs: append(attrs, slog.Int("node", int(a.id.node)))})
+	a.sink(audit.Entry{Time: a.Env.Clock.Now(), Event: event, Attrs: append(attrs, slog.Int("node", int(a.Node)))})
 }
 
 // abandon gives up what a node has opened that could not be built.
@@ -97,7 +98,7 @@ func (a *auditing) stop(ctx context.Context) error {
 		return nil
 	}
 	a.record(audit.EventStop)
-	reply, err := a.system.AskWait(ctx, a.auditor, &cluster.CloseAudit{})
+	reply, err := a.System.AskWait(ctx, a.auditor, &cluster.CloseAudit{})
 	if closed, ok := reply.(*cluster.AuditClosed); ok {
 		err = closed.Err
 	}

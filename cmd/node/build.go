@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
+	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
 	"github.com/troupe-broker/troupe/group"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -118,10 +119,10 @@ type Node struct {
 	commands    actors.PID // who brings commands to the controller of the cluster
 	groups      *group.Directory
 	schemas     *store.Store
-	tiered      tieredStorage
-	restores    restoreService
-	backups     backupService
-	tables      icebergTables
+	tiered      optional.Tiered
+	restores    optional.Restores
+	backups     optional.Backups
+	tables      optional.Tables
 	gauges      group.Metrics // of groups and transactions
 	incidents   kafka.Incidents
 	told        *kafka.Telemetry
@@ -190,7 +191,7 @@ func Build(e env.Env, c Config) (*Node, error) {
 	if err := n.spawn(); err != nil {
 		n.system.StopAll()
 		n.audit.abandon()
-		n.tiered.close()
+		n.tiered.Close()
 		return nil, errors.Join(err, closeDirectories(n.dirs))
 	}
 	return n, nil
@@ -257,10 +258,10 @@ func (n *Node) spawn() (err error) {
 		LargeBatches:    &sync.Mutex{}, Loggers: n.loggers(), Logger: n.log, Audit: n.audit.sink,
 		Isolation: &redirects{node: n}, LoadReports: n.LoadReports,
 	})
-	if err := n.tiered.start(&n.config, n.dirs[0].fs); err != nil {
+	if err := n.tiered.Start(n.dirs[0].fs); err != nil {
 		return err
 	}
-	n.server.Remote, n.server.Backups, n.server.BrokenLogins = n.tiered.storage, n, n.brokenLogins
+	n.server.Remote, n.server.Backups, n.server.BrokenLogins = n.tiered.Storage, n, n.brokenLogins
 	n.server.IgnoredGroups = n.logins.ignoredGroups
 	n.server.Tables, n.server.TableNamespace = n.TableStatuses, n.settings.String(config.IcebergNamespace)
 	n.metrics = httpd.NewMetrics(n.sources())
@@ -282,14 +283,14 @@ func (n *Node) spawn() (err error) {
 	if n.server.ProducerIDs, err = n.system.Spawn(n.images.ProducerIDs(n.settings.NodeID, n.controller)); err != nil {
 		return err
 	}
-	n.schemas, err = startSchemas(host, &n.config, n.server)
+	n.schemas, err = optional.StartSchemas(host, n.config.Schemas, n.config.SchemaValidator, n.server)
 	if err != nil {
 		return err
 	}
-	if err := n.restores.start(&n.tiered, n.groups, n.fail); err != nil {
+	if err := n.restores.Start(&n.tiered, n.groups, n.fail); err != nil {
 		return err
 	}
-	if err := n.backups.start(&n.tiered); err != nil {
+	if err := n.backups.Start(&n.tiered); err != nil {
 		return err
 	}
 	if err := n.spawnCluster(); err != nil {
@@ -300,7 +301,7 @@ func (n *Node) spawn() (err error) {
 			return err
 		}
 	}
-	return n.loads.start(&loadMeter{serviceHost: host, dirs: n.logDirs(), last: n.began}, &n.config, n.links)
+	return n.loads.start(&loadMeter{Host: host, dirs: n.logDirs(), last: n.began}, &n.config, n.links)
 }
 
 // Schemas returns the schema registry's store, or nil without Config.Schemas.
@@ -360,7 +361,7 @@ func (n *Node) hostConfig() partition.HostConfig {
 		AddPartitionsBackoffMax: n.settings.Duration("add.partitions.to.txn.retry.backoff.max.ms"),
 		OnFlush:                 n.metrics.Flushed, OnRecovered: n.recovered, OnCleaned: n.metrics.Cleaned, OnDamage: n.metrics.Damage, OnInSync: n.metrics.InSync, Cleaner: n.cleaner,
 	}
-	c.Remote = n.tiered.storage
+	c.Remote = n.tiered.Storage
 	n.configureDisks(&c)
 	for _, d := range n.logDirs() {
 		c.Dirs = append(c.Dirs, partition.Dir{Name: d.path, FS: d.fs})
@@ -377,8 +378,8 @@ func (n *Node) controllerConfig() cluster.Config {
 		Clean:   n.intact, Incarnation: n.self.Incarnation, Peer: n.self.Reached, Join: n.metadata.meta.Joined,
 		Audit: n.audit.sink, Build: n.config.Version, Level: image.SupportedLevel(n.settings.Bool("unstable.feature.versions.enable")),
 	}
-	if n.tiered.storage != nil {
-		c.RestoredRecords = n.tiered.storage.RestoredRecords
+	if n.tiered.Storage != nil {
+		c.RestoredRecords = n.tiered.Storage.RestoredRecords
 	}
 	if r := n.config.Restore; r != nil && r.ID != "" {
 		c.Restore = r
@@ -405,7 +406,7 @@ func (n *Node) recovered(tp protocol.TopicPartition, r storage.Recovered) {
 }
 
 func (n *Node) hasJoined() {
-	if err := n.restores.checkCluster(n.config.Restore); err != nil {
+	if err := n.restores.CheckCluster(n.config.Restore); err != nil {
 		n.fail(err)
 		return
 	}
@@ -477,7 +478,7 @@ func (n *Node) CloseLogs(timeout time.Duration, done func(error)) {
 // Release gives up the directories. The actors have ended.
 func (n *Node) Release() error {
 	n.writers.close()
-	n.tiered.close()
+	n.tiered.Close()
 	return closeDirectories(n.dirs)
 }
 
@@ -535,7 +536,7 @@ func (n *Node) check() error {
 		return fmt.Errorf("failed: %w", *err)
 	}
 	if !n.ready.Load() {
-		return cmp.Or(n.checkBootstrap(), checkRestoring(n.images.Load()), errNotReady)
+		return cmp.Or(n.checkBootstrap(), optional.CheckRestoring(n.images.Load()), errNotReady)
 	}
 	return nil
 }

@@ -36,16 +36,16 @@ func (n *Node) conditions() []httpd.Condition {
 		{Name: "actors", Check: n.checkBlocked},
 		{Name: "partitions", Check: n.checkPartitions, Degrades: true},
 		{Name: "controller", Check: n.checkController, Degrades: true},
-		{Name: "iceberg-tables", Check: n.tables.check, Degrades: true},
+		{Name: "iceberg-tables", Check: n.tables.Check, Degrades: true},
 	}
-	if n.tiered.storage != nil {
-		all = append(all, httpd.Condition{Name: "tiered-storage", Check: n.tiered.check, Degrades: true})
+	if n.tiered.Storage != nil {
+		all = append(all, httpd.Condition{Name: "tiered-storage", Check: n.tiered.Check, Degrades: true})
 	}
-	if n.backups.service != nil {
-		all = append(all, httpd.Condition{Name: "backup", Check: n.backups.check, Degrades: true})
+	if n.backups.Service != nil {
+		all = append(all, httpd.Condition{Name: "backup", Check: n.backups.Check, Degrades: true})
 	}
-	if n.restores.service != nil && len(n.settings.BackupKeys()) > 0 {
-		all = append(all, httpd.Condition{Name: "restores", Check: n.restores.check, Degrades: true})
+	if n.restores.Service != nil && len(n.settings.BackupKeys()) > 0 {
+		all = append(all, httpd.Condition{Name: "restores", Check: n.restores.Check, Degrades: true})
 	}
 	if n.offers(config.SaslOAuthBearer) {
 		all = append(all, httpd.Condition{Name: "oauth-keys", Check: n.logins.checkKeysLoaded},
@@ -201,7 +201,7 @@ func checkVoter(voters []protocol.QuorumMember, node protocol.NodeID, limit int)
 func (n *Node) sources() httpd.Sources {
 	s := httpd.Sources{Version: n.config.Version, NodeID: n.settings.NodeID, Actors: func() actors.Stats { return n.system.Stats() }, Table: n.table, Kafka: &n.server.Metrics}
 	s.Groups, s.Clients, s.ClusterID = &n.gauges, n.told.Metrics, n.id.cluster
-	s.LoadReports, s.Remote, s.Backups, s.Tables = n.LoadReports, n.tiered.storage, n.BackupStatus, n.TableStatuses
+	s.LoadReports, s.Remote, s.Backups, s.Tables = n.LoadReports, n.tiered.Storage, n.BackupStatus, n.TableStatuses
 	s.Certificates = func() []httpd.Certificate { return n.certificates.sources() }
 	s.SigningKeys = n.logins.signingKeys
 	s.Lags = func(ctx context.Context, limit int) ([]group.Lag, int) {

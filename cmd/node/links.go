@@ -107,8 +107,8 @@ func (n *Node) link(coordinators actors.PID) error {
 	if n.schemas != nil {
 		routers[protocol.SchemasRouter] = n.schemas.Router()
 	}
-	if n.backups.service != nil {
-		routers[protocol.BackupsRouter] = n.backups.service.Router()
+	if n.backups.Service != nil {
+		routers[protocol.BackupsRouter] = n.backups.Service.Router()
 	}
 	l.peer, err = peer.Listen(n.system, peer.Config{
 		Self: n.self, Secret: p.Secret, Clients: p.Clients, Address: p.Listener, Net: n.env.Net, Table: protocol.Table(), Metrics: &l.metrics, Subscriber: l.keeper,

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
 	"github.com/troupe-broker/troupe/cluster/placement"
+	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/space"
 )
@@ -53,14 +54,14 @@ func (l *loads) start(m *loadMeter, c *Config, peers *links) error {
 		return nil
 	}
 	// Starting from the clock keeps a restarted node from repeating its last sequence number.
-	m.sequence = uint32(m.env.Clock.Now().UnixMilli())
-	_, err := m.system.Spawn(actors.Spec{Name: "load", New: func() actors.Actor { return m }})
+	m.sequence = uint32(m.Env.Clock.Now().UnixMilli())
+	_, err := m.System.Spawn(actors.Spec{Name: "load", New: func() actors.Actor { return m }})
 	return err
 }
 
 // loadMeter is the actor that measures the node's load. Its fields belong to the one measurement in flight.
 type loadMeter struct {
-	*serviceHost
+	*optional.Host
 	dirs     []*directory
 	loads    *loads
 	publish  func(membership.Load) // may be nil
@@ -82,13 +83,13 @@ func (m *loadMeter) Receive(ctx *actors.Context, msg any) {
 			return loadMeasured{}
 		})
 	case loadMeasured:
-		ctx.After(m.settings.Duration("auto.balance.interval.ms"), measureLoad{})
+		ctx.After(m.Settings.Duration("auto.balance.interval.ms"), measureLoad{})
 	}
 }
 
 // measure blocks on the file systems.
 func (m *loadMeter) measure() {
-	now, u := m.env.Clock.Mono(), m.table.Measure(placement.BusiestMax, placement.LargestMax)
+	now, u := m.Env.Clock.Mono(), m.Table.Measure(placement.BusiestMax, placement.LargestMax)
 	seconds := max(now-m.last, time.Millisecond).Seconds()
 	m.last, m.sequence = now, m.sequence+1
 	r := placement.Report{
@@ -97,7 +98,7 @@ func (m *loadMeter) measure() {
 		Busiest: measurements(u.Busiest, seconds), Largest: measurements(u.Largest, 1),
 		Waiting: u.Waiting > 0, Stalled: u.Stalled > 0,
 	}
-	r.SetDisks(fileSystems(m.dirs), diskPercent(m.images))
+	r.SetDisks(fileSystems(m.dirs), diskPercent(m.Images))
 	m.loads.own.Store(&r)
 	if m.publish != nil {
 		m.publish(membership.NewLoad(u.Led, r))

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
+	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/oauth"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"
@@ -24,7 +25,7 @@ import (
 
 // authenticator builds the SASL mechanisms of a node's listeners, and keeps what they share. The zero value has none.
 type authenticator struct {
-	*serviceHost
+	*optional.Host
 	log         *slog.Logger
 	expectsUser bool        // Config.ExpectsUser
 	serving     func() bool // the Kafka listeners are open
@@ -40,10 +41,10 @@ func (a *authenticator) authentication(l config.Listener) (*api.Authentication, 
 	if !l.Authenticates() {
 		return nil, nil
 	}
-	out := &api.Authentication{FailureDelay: a.settings.Duration("connection.failed.authentication.delay.ms")}
+	out := &api.Authentication{FailureDelay: a.Settings.Duration("connection.failed.authentication.delay.ms")}
 	passwords := false
-	names := a.settings.SaslMechanisms(l.Name)
-	login, _ := a.settings.Kerberos(l.Name) // checked if it is required
+	names := a.Settings.SaslMechanisms(l.Name)
+	login, _ := a.Settings.Kerberos(l.Name) // checked if it is required
 	if login.Options != nil && !slices.Contains(names, config.SaslGSSAPI) {
 		a.log.Warn("the Krb5LoginModule is unused: sasl.enabled.mechanisms does not list GSSAPI", "listener", l.Name)
 	}
@@ -58,11 +59,11 @@ func (a *authenticator) authentication(l config.Listener) (*api.Authentication, 
 			return nil, err
 		}
 		out.Mechanisms = append(out.Mechanisms,
-			api.Mechanism{Name: name, Begin: begin, SessionMax: a.settings.SessionMax(l.Name, name)})
+			api.Mechanism{Name: name, Begin: begin, SessionMax: a.Settings.SessionMax(l.Name, name)})
 		passwords = passwords || name != config.SaslOAuthBearer && name != config.SaslGSSAPI
 	}
-	set, _ := a.settings.PlainPasswords(l.Name)
-	if passwords && !a.expectsUser && len(set)+len(a.images.Load().ScramUsers()) == 0 {
+	set, _ := a.Settings.PlainPasswords(l.Name)
+	if passwords && !a.expectsUser && len(set)+len(a.Images.Load().ScramUsers()) == 0 {
 		a.log.Warn("no users exist for password authentication: create the first one over a PLAINTEXT listener "+
 			"with troupe user create", slog.String("listener", l.Name))
 	}
@@ -73,16 +74,16 @@ func (a *authenticator) authentication(l config.Listener) (*api.Authentication, 
 func (a *authenticator) mechanism(listener, name string) (sasl.Mechanism, error) {
 	switch name {
 	case config.SaslPlain:
-		passwords, err := a.settings.PlainPasswords(listener)
+		passwords, err := a.Settings.PlainPasswords(listener)
 		return sasl.Plain(passwords, &a.passwords), err
 	case config.SaslOAuthBearer:
-		o := a.settings.OAuth(listener)
+		o := a.Settings.OAuth(listener)
 		keys, err := a.signersAt(listener, o)
 		if err != nil {
 			return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url of listener %s: %w", listener, err)
 		}
 		rules := &oauth.Rules{Keys: keys, Audience: o.Audience, Issuer: o.Issuer, Subject: o.Subject, Skew: o.Skew,
-			Now: a.env.Clock.Now}
+			Now: a.Env.Clock.Now}
 		rules.ScopeClaim, rules.GroupsClaim, rules.GroupsDelimiter = o.ScopeClaim, o.GroupsClaim, o.GroupsDelimiter
 		rules.IrregularScope = sync.OnceFunc(func() {
 			a.log.Info("accepting a token with an empty or repeated scope, which Apache Kafka refuses",
@@ -102,12 +103,12 @@ func (a *authenticator) mechanism(listener, name string) (sasl.Mechanism, error)
 }
 
 func (a *authenticator) kerberos(listener string) (sasl.Mechanism, error) {
-	settings, err := a.settings.Kerberos(listener)
+	settings, err := a.Settings.Kerberos(listener)
 	if err != nil {
 		return nil, err
 	}
 	server, err := kerberos.NewServer(settings, kerberos.Host{
-		Getenv: os.Getenv, Now: a.env.Clock.Now, Log: a.log.With("listener", listener), Replays: &a.replays,
+		Getenv: os.Getenv, Now: a.Env.Clock.Now, Log: a.log.With("listener", listener), Replays: &a.replays,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%w: GSSAPI on listener %s: %w", kerberos.ErrListener, listener, err)
@@ -146,13 +147,13 @@ func (n *Node) brokenLogins() (out []string) {
 
 // ignoredGroups names the OAuth listeners without a groups claim, if a DENY rule depends on a group.
 func (a *authenticator) ignoredGroups() (out []string) {
-	for _, l := range a.settings.Listeners {
-		if l.Authenticates() && slices.Contains(a.settings.SaslMechanisms(l.Name), config.SaslOAuthBearer) &&
-			a.settings.OAuth(l.Name).GroupsClaim == "" {
+	for _, l := range a.Settings.Listeners {
+		if l.Authenticates() && slices.Contains(a.Settings.SaslMechanisms(l.Name), config.SaslOAuthBearer) &&
+			a.Settings.OAuth(l.Name).GroupsClaim == "" {
 			out = append(out, l.Name)
 		}
 	}
-	if len(out) == 0 || !a.images.Load().ACLs().DeniesGroups() {
+	if len(out) == 0 || !a.Images.Load().ACLs().DeniesGroups() {
 		return nil
 	}
 	return out
@@ -160,18 +161,18 @@ func (a *authenticator) ignoredGroups() (out []string) {
 
 // tokens are delegation tokens; nil without the secret that proves them.
 func (a *authenticator) tokens() *sasl.Tokens {
-	secret := a.settings.String("delegation.token.secret.key")
+	secret := a.Settings.String("delegation.token.secret.key")
 	if secret == "" {
 		return nil
 	}
-	return &sasl.Tokens{Secret: protocol.Secret(secret), Now: a.env.Clock.Now, Turns: &a.passwords}
+	return &sasl.Tokens{Secret: protocol.Secret(secret), Now: a.Env.Clock.Now, Turns: &a.passwords}
 }
 
 // signersAt returns a listener's signing keys. Listeners with the same URL and JAAS options share them.
 func (a *authenticator) signersAt(listener string, o config.OAuth) (keys *oauth.Keys, err error) {
 	var options map[string]string
 	if strings.HasPrefix(strings.ToLower(o.KeysURL), "https:") {
-		if options, err = a.settings.OAuthOptions(listener); err != nil {
+		if options, err = a.Settings.OAuthOptions(listener); err != nil {
 			return nil, err
 		}
 	}

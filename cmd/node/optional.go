@@ -4,46 +4,33 @@ import (
 	"cmp"
 
 	"github.com/troupe-broker/troupe/actors"
-	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
-// serviceHost is what the optional services know of their node. It is immutable, and any goroutine may use it.
-type serviceHost struct {
-	id       identity
-	settings *config.Broker // at the start
-	env      env.Env
-	system   *actors.System
-	images   *cluster.Images
-	table    *partition.Table
-
-	joined     func() bool // the node has current metadata
-	controller func() actors.PID
-	reach      func(node protocol.NodeID, router string) actors.PID
-}
-
-func (h *serviceHost) isSecret(topic string) bool {
-	return controller.IsSecret(h.images.Load(), h.settings.Values().Static, topic)
-}
+// ErrNotRestored is in the error of a node with Config.Restore whose cluster is not the restored one.
+var ErrNotRestored = optional.ErrNotRestored
 
 // wireServices gives the optional services their dependencies. It starts none of them.
-func (n *Node) wireServices() *serviceHost {
-	host := &serviceHost{
-		id: n.id, settings: n.settings, env: n.env, system: n.system, images: n.images, table: n.table,
-		joined: n.joined.Load, controller: n.controller, reach: n.reach,
+func (n *Node) wireServices() *optional.Host {
+	host := &optional.Host{
+		Node: n.id.node, Cluster: n.id.cluster,
+		Settings: n.settings, Env: n.env, System: n.system, Images: n.images, Table: n.table,
+		Joined: n.joined.Load, Controller: n.controller, Reach: n.reach,
 	}
-	n.audit = auditing{serviceHost: host}
-	n.logins = authenticator{serviceHost: host, log: n.log, expectsUser: n.config.ExpectsUser, serving: n.serving.Load}
-	n.tiered = tieredStorage{serviceHost: host, inForce: n.inForce}
-	n.restores = restoreService{serviceHost: host}
-	n.backups = backupService{serviceHost: host, ready: n.ready.Load}
-	n.tables = icebergTables{serviceHost: host, written: n.config.Tables}
+	n.audit = auditing{Host: host}
+	n.logins = authenticator{Host: host, log: n.log, expectsUser: n.config.ExpectsUser, serving: n.serving.Load}
+	n.tiered = optional.Tiered{
+		Host: host, InForce: func() *config.Broker { return n.inForce().broker }, Cleaner: n.cleaner,
+		ObjectStore: n.config.ObjectStore, OpenStore: n.config.OpenStore, AdjustRemote: n.config.AdjustRemote,
+	}
+	n.restores = optional.Restores{Host: host}
+	n.backups = optional.Backups{Host: host, Ready: n.ready.Load}
+	n.tables = optional.Tables{Host: host, Written: n.config.Tables}
 	return host
 }
 
@@ -60,21 +47,21 @@ func (n *Node) followRestores() {
 	if !n.joined.Load() {
 		return
 	}
-	n.restores.service.Wake()
-	if !n.ready.Load() && checkRestoring(n.images.Load()) == nil {
+	n.restores.Service.Wake()
+	if !n.ready.Load() && optional.CheckRestoring(n.images.Load()) == nil {
 		n.becameReady()
 	}
 }
 
 // RemoteStorage returns the node's tiered storage, or nil without remote.storage.url.
 func (n *Node) RemoteStorage() *partition.RemoteStorage {
-	return n.tiered.storage
+	return n.tiered.Storage
 }
 
 // TieredStorageURL returns the location of the cluster's tiered storage. It is empty if there is none, and until the
 // node has current metadata, which says whether the cluster is a restored one.
 func (n *Node) TieredStorageURL() string {
-	return n.tiered.url()
+	return n.tiered.URL()
 }
 
 // TableSettings returns a topic's config.Broker.TableSettings, with the dynamic broker settings in force.
@@ -85,21 +72,21 @@ func (n *Node) TableSettings(t *image.Topic) map[string]string {
 // TableStatuses returns the status of the Iceberg table of each topic that has one and whose partition 0 this node
 // leads. It does not block.
 func (n *Node) TableStatuses() (out []protocol.TableStatus) {
-	return n.tables.statuses()
+	return n.tables.Statuses()
 }
 
 // IsSecretTopic reports whether a topic's records must not reach an object store in clear.
 func (n *Node) IsSecretTopic(topic string) bool {
-	return n.tiered.isSecret(topic)
+	return n.tiered.IsSecret(topic)
 }
 
 // BackupStatus implements backup.Operations.
 func (n *Node) BackupStatus() (backup.Status, []backup.Progress) {
-	return n.backups.service.Status(), n.restores.service.Progress()
+	return n.backups.Service.Status(), n.restores.Service.Progress()
 }
 
 // RestoreTopic implements backup.Operations.
 func (n *Node) RestoreTopic(r backup.TopicRequest, by protocol.Requester, done func(*backup.Plan, protocol.Fault)) {
-	r.Series = cmp.Or(r.Series, n.backups.service.Status().Series)
-	n.restores.restoreTopic(r, by, done)
+	r.Series = cmp.Or(r.Series, n.backups.Service.Status().Series)
+	n.restores.RestoreTopic(r, by, done)
 }

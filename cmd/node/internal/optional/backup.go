@@ -1,4 +1,4 @@
-package node
+package optional
 
 import (
 	"errors"
@@ -14,24 +14,25 @@ import (
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
-// backupService connects the backup actors to a node's settings and metadata.
-type backupService struct {
-	*serviceHost
-	ready   func() bool     // the node serves clients
-	service *backup.Service // nil without backup.enable
+// Backups connects the backup actors to a node's settings and metadata.
+type Backups struct {
+	*Host
+	Ready   func() bool     // the node serves clients
+	Service *backup.Service // nil without backup.enable
 }
 
-func (b *backupService) start(tiered *tieredStorage) (err error) {
-	s := b.settings
-	if tiered.storage == nil || !s.Bool(config.BackupEnable) {
+// Start spawns the backup actors, if backups are enabled.
+func (b *Backups) Start(tiered *Tiered) (err error) {
+	s := b.Settings
+	if tiered.Storage == nil || !s.Bool(config.BackupEnable) {
 		return nil
 	}
 	c := backup.Config{
-		Node: b.id.node, Table: b.table, URL: s.BackupURL(), Keys: s.BackupKeys(), Limits: tiered.limits,
+		Node: b.Node, Table: b.Table, URL: s.BackupURL(), Keys: s.BackupKeys(), Limits: tiered.limits,
 		Interval: s.Duration("backup.interval.ms"), Retention: s.Duration("backup.retention.ms"),
 		Metadata: b.metadata, Kind: b.topicKinds(), Reads: restore.Reads, Committing: txn.Committing,
-		Remember: b.rememberSeries, Secret: b.isSecret,
-		Reach: func(node protocol.NodeID) actors.PID { return b.reach(node, protocol.BackupsRouter) },
+		Remember: b.rememberSeries, Secret: b.IsSecret,
+		Reach: func(node protocol.NodeID) actors.PID { return b.Reach(node, protocol.BackupsRouter) },
 		Uploads: func() (int, int64) {
 			u := tiered.uploads()
 			return u.Uploads, u.Rate
@@ -43,24 +44,24 @@ func (b *backupService) start(tiered *tieredStorage) (err error) {
 	}
 	c.Tiered, err = tiered.stores.Tiered()
 	if err == nil {
-		b.service, err = backup.Start(b.system, c)
+		b.Service, err = backup.Start(b.System, c)
 	}
 	return err
 }
 
-func (b *backupService) rememberSeries(text string) {
+func (b *Backups) rememberSeries(text string) {
 	set := protocol.AlterOp{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: config.BackupSeries,
 		Value: text}}
-	if to := b.controller(); !to.IsZero() {
-		b.system.Ask(to, &protocol.AlterConfigs{
+	if to := b.Controller(); !to.IsZero() {
+		b.System.Ask(to, &protocol.AlterConfigs{
 			Resources: []protocol.AlterResource{{Type: protocol.ResourceBroker, Ops: []protocol.AlterOp{set}}},
 		}, time.Minute, func(any, error) {})
 	}
 }
 
 // topicKinds knows Connect's topics by their default names too, because its workers may run elsewhere.
-func (b *backupService) topicKinds() func(string) backup.Kind {
-	s := b.settings
+func (b *Backups) topicKinds() func(string) backup.Kind {
+	s := b.Settings
 	worker, _ := s.Worker()
 	offsets := slices.Concat(s.List("backup.offsets.topics"),
 		[]string{protocol.OffsetsTopic, "connect-offsets", worker["offset.storage.topic"]})
@@ -68,7 +69,7 @@ func (b *backupService) topicKinds() func(string) backup.Kind {
 		switch {
 		case slices.Contains(offsets, topic):
 			return backup.Positions
-		case b.isSecret(topic):
+		case b.IsSecret(topic):
 			return backup.Secret
 		case topic == protocol.SchemasTopic:
 			return backup.Schemas
@@ -77,11 +78,11 @@ func (b *backupService) topicKinds() func(string) backup.Kind {
 	}
 }
 
-func (b *backupService) metadata() backup.Metadata {
-	if !b.ready() {
+func (b *Backups) metadata() backup.Metadata {
+	if !b.Ready() {
 		return backup.Metadata{}
 	}
-	img, values := b.images.Load(), b.images.Broker().Values()
+	img, values := b.Images.Load(), b.Images.Broker().Values()
 	series, _ := config.Find(img.DefaultBrokerConfig(), config.BackupSeries)
 	restores := map[string]protocol.TopicID{}
 	for _, r := range img.Restores() {
@@ -90,8 +91,8 @@ func (b *backupService) metadata() backup.Metadata {
 		}
 	}
 	return backup.Metadata{
-		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: b.images.InTouch(),
-		Cluster: b.id.cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
+		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: b.Images.InTouch(),
+		Cluster: b.Cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
 		Includes: img.Includes, Live: liveNodes(img), Restores: restores, Remembered: series,
 		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch,
 		Partitions: func(yield func(backup.Leadership) bool) {
@@ -110,9 +111,9 @@ func (b *backupService) metadata() backup.Metadata {
 	}
 }
 
-// check gives no reason, because reasons name the store and topics, which need a permission.
-func (b *backupService) check() error {
-	if b.service.Status().Problem != "" {
+// Check gives no reason, because reasons name the store and topics, which need a permission.
+func (b *Backups) Check() error {
+	if b.Service.Status().Problem != "" {
 		return errors.New("the last restore point is overdue, or there is another problem; run 'troupe backup status'")
 	}
 	return nil

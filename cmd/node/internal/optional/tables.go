@@ -1,4 +1,4 @@
-package node
+package optional
 
 import (
 	"fmt"
@@ -8,21 +8,22 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-// icebergTables reports on the tables of a node. Their writer runs outside it.
-type icebergTables struct {
-	*serviceHost
-	written func() []protocol.TableStatus // Config.Tables
+// Tables reports on the tables of a node. Their writer runs outside it.
+type Tables struct {
+	*Host
+	Written func() []protocol.TableStatus // Config.Tables
 }
 
-func (i *icebergTables) statuses() (out []protocol.TableStatus) {
+// Statuses describes the tables of the topics whose partition 0 this node leads.
+func (i *Tables) Statuses() (out []protocol.TableStatus) {
 	written := map[string]protocol.TableStatus{}
-	if i.written != nil {
-		for _, s := range i.written() {
+	if i.Written != nil {
+		for _, s := range i.Written() {
 			written[s.Topic] = s
 		}
 	}
-	for t := range i.images.Load().EachTopic {
-		if p, ok := t.Partition(0); !ok || p.Leader != i.id.node || !config.IsIceberg(t.Config) {
+	for t := range i.Images.Load().EachTopic {
+		if p, ok := t.Partition(0); !ok || p.Leader != i.Node || !config.IsIceberg(t.Config) {
 			continue
 		}
 		s, ok := written[t.Name]
@@ -35,18 +36,18 @@ func (i *icebergTables) statuses() (out []protocol.TableStatus) {
 }
 
 // unwritten is the status of a table that the writer does not report.
-func (i *icebergTables) unwritten(t *image.Topic) protocol.TableStatus {
+func (i *Tables) unwritten(t *image.Topic) protocol.TableStatus {
 	s := protocol.TableStatus{
-		Topic: t.Name, Namespace: i.settings.String(config.IcebergNamespace),
+		Topic: t.Name, Namespace: i.Settings.String(config.IcebergNamespace),
 		Name: config.IcebergTableName(t.Name, t.Config), State: protocol.TableStopped, Lag: -1,
 	}
 	switch {
-	case i.isSecret(t.Name):
+	case i.IsSecret(t.Name):
 		s.Problem = "the topic is secret, so no rows are written; any earlier rows are in the table's store in clear"
 		s.Advice = "set iceberg.enable=false; if the table exists, delete its files and rotate the secrets"
-	case i.written != nil:
+	case i.Written != nil:
 		s.State = protocol.TableStarting
-	case !i.settings.HasIceberg():
+	case !i.Settings.HasIceberg():
 		s.Problem = "this broker has no table writer, because it has no store configured"
 		s.Advice = "set " + config.IcebergURL + " on every node and restart them, or set iceberg.enable=false"
 	default:
@@ -56,10 +57,10 @@ func (i *icebergTables) unwritten(t *image.Topic) protocol.TableStatus {
 	return s
 }
 
-// check counts the tables that cannot commit. Their names and problems need a permission.
-func (i *icebergTables) check() error {
+// Check counts the tables that cannot commit. Their names and problems need a permission.
+func (i *Tables) Check() error {
 	count := map[protocol.TableState]int{}
-	for _, s := range i.statuses() {
+	for _, s := range i.Statuses() {
 		count[s.State]++
 	}
 	if stopped, retrying := count[protocol.TableStopped], count[protocol.TableRetrying]; stopped+retrying > 0 {

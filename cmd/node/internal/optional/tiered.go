@@ -1,4 +1,4 @@
-package node
+package optional
 
 import (
 	"fmt"
@@ -16,45 +16,52 @@ import (
 // defaultUploads is what remote.log.manager.copier.thread.pool.size=-1 means.
 const defaultUploads = 10
 
-// tieredStorage connects tiered storage to a node's settings and metadata.
-type tieredStorage struct {
-	*serviceHost
-	inForce func() *resolved
+// Tiered connects tiered storage to a node's settings and metadata.
+type Tiered struct {
+	*Host
+	// InForce and Cleaner return the current dynamic settings.
+	InForce func() *config.Broker
+	Cleaner func() partition.CleanerConfig
+	// These are as in node.Config, and nil in a broker.
+	ObjectStore  env.ObjectStore
+	OpenStore    func(url string) (env.ObjectStore, error)
+	AdjustRemote func(*partition.RemoteLimits)
 
 	// These are zero without remote.storage.url.
 	limits  partition.RemoteLimits
 	stores  *restore.Stores
-	storage *partition.RemoteStorage
+	Storage *partition.RemoteStorage
 }
 
-// start must run before the partition host, which removes the marker of a clean shutdown from logDir.
-func (r *tieredStorage) start(c *Config, logDir env.FS) error {
-	s := r.settings
+// Start must run before the partition host, which removes the marker of a clean shutdown from logDir.
+func (r *Tiered) Start(logDir env.FS) error {
+	s := r.Settings
 	if !s.HasRemoteStorage() {
 		return nil
 	}
 	r.limits = partition.DefaultRemoteLimits()
 	r.limits.ObjectBytes = s.Int("remote.storage.object.bytes")
 	r.limits.UploadInterval = s.Duration("remote.storage.upload.interval.ms")
-	if c.AdjustRemote != nil {
-		c.AdjustRemote(&r.limits)
+	if r.AdjustRemote != nil {
+		r.AdjustRemote(&r.limits)
 	}
-	r.stores = restore.NewStores(s, r.images.Load, c.ObjectStore, c.OpenStore)
+	r.stores = restore.NewStores(s, r.Images.Load, r.ObjectStore, r.OpenStore)
 	objects, err := r.stores.Tiered()
 	if err != nil {
 		return err
 	}
-	r.storage, err = partition.StartRemoteStorage(r.system, partition.RemoteStorageConfig{
-		Node: s.NodeID, Table: r.table, Store: objects, Location: r.stores.TieredURL,
+	r.Storage, err = partition.StartRemoteStorage(r.System, partition.RemoteStorageConfig{
+		Node: s.NodeID, Table: r.Table, Store: objects, Location: r.stores.TieredURL,
 		CacheFS: logDir, CacheBytes: s.Int("remote.storage.cache.bytes"),
 		Limits: r.limits, Interval: s.Duration("remote.log.manager.task.interval.ms"),
 		CleanStart: storage.ClosedCleanly(logDir),
-		Metadata:   r.metadata, Controller: r.controller, Uploads: r.uploads, Downloads: r.downloads,
+		Metadata:   r.metadata, Controller: r.Controller, Uploads: r.uploads, Downloads: r.downloads,
 	})
 	return err
 }
 
-func (r *tieredStorage) close() {
+// Close closes the object stores.
+func (r *Tiered) Close() {
 	if r.stores != nil {
 		r.stores.Close()
 	}
@@ -67,16 +74,16 @@ func liveNodes(img *image.Image) (live []protocol.NodeID) {
 	return live
 }
 
-func (r *tieredStorage) metadata() partition.RemoteMetadata {
-	if !r.joined() {
+func (r *Tiered) metadata() partition.RemoteMetadata {
+	if !r.Joined() {
 		return partition.RemoteMetadata{}
 	}
-	img := r.images.Load()
+	img := r.Images.Load()
 	live := liveNodes(img)
 	return partition.RemoteMetadata{
-		Ready: true, Supported: img.Level() >= image.LevelTiering && img.Term().ID != 0, Cluster: r.id.cluster,
+		Ready: true, Supported: img.Level() >= image.LevelTiering && img.Term().ID != 0, Cluster: r.Cluster,
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),
-		Housekeeper: len(live) > 0 && live[0] == r.id.node, Live: live, Restoring: checkRestoring(img) != nil,
+		Housekeeper: len(live) > 0 && live[0] == r.Node, Live: live, Restoring: CheckRestoring(img) != nil,
 		Topic: func(id protocol.TopicID) partition.RemoteTopic {
 			t, ok := img.TopicByID(id)
 			if !ok {
@@ -93,34 +100,35 @@ func (r *tieredStorage) metadata() partition.RemoteMetadata {
 	}
 }
 
-func (r *tieredStorage) uploads() partition.RemoteUploads {
-	s := r.inForce()
-	uploads := int(s.broker.Int("remote.log.manager.copier.thread.pool.size"))
+func (r *Tiered) uploads() partition.RemoteUploads {
+	s, cleaner := r.InForce(), r.Cleaner()
+	uploads := int(s.Int("remote.log.manager.copier.thread.pool.size"))
 	if uploads <= 0 {
 		uploads = defaultUploads
 	}
 	return partition.RemoteUploads{
-		Uploads: uploads, Rate: s.broker.Int("remote.log.manager.copy.max.bytes.per.second"),
-		Compacts: !s.cleaner.Disabled, MapBytes: s.cleaner.MapBytes, MapFactor: s.cleaner.MapFactor,
+		Uploads: uploads, Rate: s.Int("remote.log.manager.copy.max.bytes.per.second"),
+		Compacts: !cleaner.Disabled, MapBytes: cleaner.MapBytes, MapFactor: cleaner.MapFactor,
 	}
 }
 
-func (r *tieredStorage) downloads() (atOnce int, bytesPerSecond int64) {
-	b := r.inForce().broker
+func (r *Tiered) downloads() (atOnce int, bytesPerSecond int64) {
+	b := r.InForce()
 	return int(b.Int("remote.log.reader.threads")), b.Int("remote.log.manager.fetch.max.bytes.per.second")
 }
 
-// check counts the problems. Their reasons name the store and topics, which need a permission.
-func (r *tieredStorage) check() error {
-	if problems := r.storage.Status(r.table).Problems; len(problems) > 0 {
+// Check counts the problems. Their reasons name the store and topics, which need a permission.
+func (r *Tiered) Check() error {
+	if problems := r.Storage.Status(r.Table).Problems; len(problems) > 0 {
 		return fmt.Errorf("%d problems, the first of kind %s; run 'troupe cluster tiering'",
 			len(problems), problems[0].Kind)
 	}
 	return nil
 }
 
-func (r *tieredStorage) url() string {
-	if r.stores == nil || !r.joined() {
+// URL returns the location of the store. It is empty without one, and until the node has current metadata.
+func (r *Tiered) URL() string {
+	if r.stores == nil || !r.Joined() {
 		return ""
 	}
 	return r.stores.TieredURL()
