@@ -71,7 +71,7 @@ var singleThreaded = []string{
 // everybody else asks actors/env.
 var earthly = []string{
 	"actors/env", "actors/internal/s3client", "actors/actortest", "actors/streams/disk", "actors/streams/instance",
-	"actors/connect", "transport", "cmd", "simulations",
+	"actors/testkit", "actors/connect", "transport", "cmd", "simulations",
 }
 
 type spared struct{ used map[int]bool }

@@ -32,7 +32,6 @@ var withoutProof = map[string]string{
 	"partition/internal/remote/bucket.Client.Check":    "deletes its own probe",
 	"actors/connect/iceberg.writer.createTable":        "creates an empty table, unless one exists",
 	"actors/connect/iceberg.deadLetters.add":           "only adds row deletions to an edit",
-	"actors/connect/iceberg.upserts.plan":              "only adds row deletions to an edit",
 }
 
 // TestDeletionsAndCommitsAssertAProof wants these lines before each deletion of an object and each commit to a catalog:
@@ -109,7 +108,7 @@ func needsProof(node ast.Node) bool {
 	callee, first := types.ExprString(call.Fun), types.ExprString(call.Args[0])
 	switch callee[strings.LastIndex(callee, ".")+1:] {
 	case "Delete":
-		return callee != "slices.Delete"
+		return callee != "slices.Delete" && !strings.HasSuffix(callee, ".table.Delete") // that plans row deletions
 	case "Create":
 		return len(call.Args) >= 3
 	case "Commit":
