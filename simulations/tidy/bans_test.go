@@ -58,7 +58,7 @@ var grants = []struct{ where, what, why string }{
 // actors/streams/instance is part of an application's process, not of a broker's: its edge to the network; connectors are edges to all kinds of systems.
 var threaded = []string{
 	"actors", "actors/buffer", "actors/env", "actors/internal/s3client", "actors/actortest", "actors/invariant",
-	"actors/streams/instance", "actors/connect", "transport", "cmd", "simulations",
+	"actors/streams/instance", "actors/testkit", "actors/connect", "transport", "cmd", "simulations",
 }
 
 // singleFile narrows threaded again: these are below one of them and stay single-threaded all the same.
