@@ -30,7 +30,8 @@ func redirectingWrites(t *testing.T, status int) (string, *atomic.Int32) {
 			body = `["s"]`
 		case path == "/subjects/s" || path == "/subjects/s/versions":
 			body = "[1]"
-		case strings.HasPrefix(path, "/connector-plugins") && r.Method == http.MethodGet:
+		case strings.HasSuffix(path, "/referencedby"),
+			strings.HasPrefix(path, "/connector-plugins") && r.Method == http.MethodGet:
 			body = "[]"
 		}
 		_, _ = io.WriteString(w, body)

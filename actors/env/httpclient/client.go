@@ -11,6 +11,7 @@ package httpclient
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"net/http"
 	"time"
@@ -23,6 +24,8 @@ const (
 	DefaultResponseMax = 64 << 20
 	// Unlimited is the ResponseMax of a caller that streams responses, or limits them itself.
 	Unlimited = math.MaxInt64
+
+	redirectsMax = 10 // the default of net/http
 )
 
 // Options configure a client.
@@ -44,6 +47,13 @@ func New(o Options) *http.Client {
 	return &http.Client{
 		Timeout:   o.Timeout,
 		Transport: &guard{o.Transport, cmp.Or(o.ResponseMax, DefaultResponseMax), o.FollowRedirects},
+		// This keeps the rule in force if the caller replaces the client's Transport.
+		CheckRedirect: func(next *http.Request, via []*http.Request) error {
+			if len(via) >= redirectsMax {
+				return fmt.Errorf("stopped after %d redirects", redirectsMax)
+			}
+			return checkRedirect(via[len(via)-1], next.Response, o.FollowRedirects)
+		},
 	}
 }
 
@@ -54,7 +64,7 @@ func Adopt(client *http.Client) *http.Client {
 	return &adopted
 }
 
-// guard checks each response. http.Client.CheckRedirect would miss those that net/http cannot follow.
+// guard checks each response. http.Client.CheckRedirect alone would miss those that net/http cannot follow.
 type guard struct {
 	next        http.RoundTripper // nil: Shared
 	responseMax int64
