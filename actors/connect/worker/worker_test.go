@@ -144,6 +144,7 @@ func inVirtualTime(t *testing.T, test func(*testing.T, *hall)) {
 			return conn, err
 		}
 		test(t, h)
+		time.Sleep(time.Minute) // the clock stops at the end, and goroutines that sleep would remain
 	})
 }
 
@@ -251,6 +252,10 @@ func (i *inmate) kill() {
 	}
 	i.shut()
 	i.notes.close()
+	i.offsets.Close()
+	if i.office != nil {
+		i.office.leave()
+	}
 }
 
 func all(string, string) bool { return true }
