@@ -11,6 +11,7 @@ import (
 
 // The broker reads a Boolean in any case, and describes it as it was written.
 func TestACheckReadsSettingsAsTheBrokerDoes(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	s, stop := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=True ")
@@ -24,6 +25,7 @@ func TestACheckReadsSettingsAsTheBrokerDoes(t *testing.T) {
 
 // The rules that were made count, whatever became of the others.
 func TestRulesThatWereAddedAreShownBesideOneThatWasNot(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	s, _ := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=true")

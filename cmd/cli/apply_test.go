@@ -28,6 +28,7 @@ func schemaDocument(subject, text, more string) string {
 }
 
 func TestApplySchemas(t *testing.T) {
+	t.Parallel()
 	const files = " -f ../internal/apply/testdata/shop/schemas"
 	u := newSchemaUser(t)
 	u.expect("", "apply"+files, 0, "4 created")
@@ -66,6 +67,7 @@ func TestApplySchemas(t *testing.T) {
 }
 
 func TestApplyChangesTheReplicationFactor(t *testing.T) {
+	t.Parallel()
 	c := troupetest.Start(t, troupetest.Nodes(3))
 	u := schemaUser{T: t, env: home{"TROUPE_BROKERS": c.Bootstrap()[0]}}
 	u.expect("{kind: Topic, name: t, partitions: 2, replication: 1}", "apply -f -", 0)
@@ -78,6 +80,7 @@ func TestApplyChangesTheReplicationFactor(t *testing.T) {
 }
 
 func TestApplyLowersTheReplicationFactorWithANodeDown(t *testing.T) {
+	t.Parallel()
 	c := troupetest.Start(t, troupetest.Nodes(3))
 	u := schemaUser{T: t, env: home{"TROUPE_BROKERS": c.Bootstrap()[0]}}
 	u.expect("{kind: Topic, name: t, partitions: 3, replication: 3}", "apply -f -", 0)
@@ -87,6 +90,7 @@ func TestApplyLowersTheReplicationFactorWithANodeDown(t *testing.T) {
 }
 
 func TestApplyResumesAnInterruptedReassignment(t *testing.T) {
+	t.Parallel()
 	c := troupetest.Start(t, troupetest.Nodes(3))
 	u := schemaUser{T: t, env: home{"TROUPE_BROKERS": c.Bootstrap()[0]}}
 	u.expect("{kind: Topic, name: t, partitions: 1, replication: 1}", "apply -f -", 0)
@@ -152,6 +156,7 @@ func TestApplyReadsDirectories(t *testing.T) {
 }
 
 func TestApplyConnectors(t *testing.T) {
+	t.Parallel()
 	port := testkit.PortText(t)
 	worker := testkit.Address(t)
 	dev := []string{"dev", "-v", "--data", t.TempDir(), "--port", port, "--http-port", testkit.PortText(t)}
@@ -183,6 +188,7 @@ func TestApplyConnectors(t *testing.T) {
 
 // The worker is like Apache Kafka's: it returns secrets, quotes them in errors, and rebalances.
 func TestApplyReportsAPartialFailureWithoutSecrets(t *testing.T) {
+	t.Parallel()
 	var rebalanced atomic.Bool
 	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body := `{}`
@@ -220,6 +226,7 @@ func TestApplyReportsAPartialFailureWithoutSecrets(t *testing.T) {
 }
 
 func TestExportWarnsOfRegistrySettingsThatItLeavesOut(t *testing.T) {
+	t.Parallel()
 	u := newSchemaUser(t)
 	u.expect(schemaDocument("a", moneyAvro, "compatibility: FULL")+schemaDocument("':.test:b'", moneyAvro, ""),
 		"apply -f -", 0)

@@ -72,6 +72,7 @@ func TestAuditVerify(t *testing.T) {
 
 // Every node copies its trail to the topic, whoever leads that and whatever the ACLs say; what somebody else writes there is found out.
 func TestTheTrailsOfAllNodesAreInATopic(t *testing.T) {
+	t.Parallel()
 	addrs, _ := threeNodes(t, func() []string {
 		return []string{"--set", "audit.dir=" + t.TempDir(), "--set", "audit.topic=audit", "--set", "super.users=User:ANONYMOUS", "--set", "authorizer.class.name=" + config.StandardAuthorizer}
 	})

@@ -74,6 +74,7 @@ func pageOf(t *testing.T, url string) string {
 }
 
 func TestATopicIsRestoredInARunningCluster(t *testing.T) {
+	t.Parallel()
 	addr, web := testkit.Address(t), testkit.Address(t)
 	expect := startAlone(t, addr, append(backupFlags(t.TempDir()), "--set", "http.listener="+web)...)
 	expect("topic create t -p 1", 0)
@@ -127,6 +128,7 @@ func TestATopicIsRestoredInARunningCluster(t *testing.T) {
 }
 
 func TestTopicRestoreNamesAMissingObject(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	store := t.TempDir()
 	expect := startAlone(t, addr, backupFlags(store)...)
@@ -152,6 +154,7 @@ func TestTopicRestoreNamesAMissingObject(t *testing.T) {
 }
 
 func TestBackupCommandsHonourACLs(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	store, trail := t.TempDir(), t.TempDir()
 	expect := startAlone(t, addr, append(backupFlags(store), "--set", "allow.everyone.if.no.acl.found=true",
@@ -179,6 +182,7 @@ func TestBackupCommandsHonourACLs(t *testing.T) {
 }
 
 func TestBackupStatusAndRestoreSurviveTheLossOfANode(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	addrs, stops := threeNodes(t, func() []string { return backupFlags(store) })
 	expect := expectOnce(t, addrs[2])

@@ -11,6 +11,7 @@ import (
 )
 
 func TestABenchThatIsNotServedEnds(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	cluster := clitest.FakeCluster(t, addr, "fake")
 	cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {

@@ -17,7 +17,10 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
-func TestBenchesMeasureAndTidyUp(t *testing.T) { eachBroker(t, benches) }
+func TestBenchesMeasureAndTidyUp(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, benches)
+}
 
 func benches(t *testing.T, addr string) {
 	for line, records := range map[string]int64{
@@ -62,6 +65,7 @@ func benches(t *testing.T, addr string) {
 }
 
 func TestAnInterruptedBenchDeletesItsTopic(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	seen := newScreen()
@@ -83,6 +87,7 @@ func TestAnInterruptedBenchDeletesItsTopic(t *testing.T) {
 // TestABrokerThatStallsDoesNotHide guards against coordinated omission: records that were due while the broker stood still are as late as
 // they are.
 func TestABrokerThatStallsDoesNotHide(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	c := clitest.FakeCluster(t, addr, "stall", kfake.SeedTopics(1, "b"))
 	var produced atomic.Int64

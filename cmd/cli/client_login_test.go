@@ -12,6 +12,7 @@ import (
 
 // TestPropertiesOfAnotherClusterOpenIt, whatever the flags of the command say about its own.
 func TestPropertiesOfAnotherClusterOpenIt(t *testing.T) {
+	t.Parallel()
 	l, _ := newLiveNode(t)
 	a := &shell.App{Terminal: shell.Terminal{Getenv: func(string) string { return "" }}}
 	a.SASL.User, a.TLS.On = "bob", true

@@ -8,6 +8,7 @@ import (
 )
 
 func TestThreeNodesBecomeOneWithoutLosingTheQuorum(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	addr := cluster.Bootstrap()[2]
 	awaitOutput(t, addr, "cluster decommission 1 2", 0, "no majority without node 1,2")
@@ -22,6 +23,7 @@ func TestThreeNodesBecomeOneWithoutLosingTheQuorum(t *testing.T) {
 }
 
 func TestDecommissionWaitsUntilAStoppedNodeIsFenced(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	addr := cluster.Bootstrap()[0]
 	awaitOutput(t, addr, "cluster decommission 3", 0, "it is running")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestLoadActorsAndMaintenance(t *testing.T) {
+	t.Parallel()
 	addrs, stops := threeNodes(t, func() []string { return []string{"--set", "auto.balance.interval.ms=200"} })
 	says := func(line string, exit int, want string) {
 		t.Helper()

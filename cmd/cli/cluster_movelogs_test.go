@@ -17,6 +17,7 @@ import (
 
 // A move waits for its throttle, where it can be seen and taken back; without one it ends with all records in the other directory and nothing in the first.
 func TestLogsMoveBetweenDirectories(t *testing.T) {
+	t.Parallel()
 	const rate = "replica.alter.log.dirs.io.max.bytes.per.second"
 	addr := testkit.Address(t)
 	one, two := t.TempDir(), t.TempDir()

@@ -11,6 +11,7 @@ import (
 )
 
 func TestHealthNamesWhatHoldsUpReplicas(t *testing.T) {
+	t.Parallel()
 	racks := "aab"
 	addrs, stops := threeNodes(t, func() []string {
 		rack := racks[:1]

@@ -37,6 +37,7 @@ func threeNodes(t *testing.T, more ...func() []string) (addrs []string, stops []
 
 // Every node tells the same of the cluster; one that stops is fenced, leads nobody and can be forgotten, and one that runs cannot.
 func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
+	t.Parallel()
 	addrs, stops := threeNodes(t)
 	if _, errs, code := execute(t, addrs[0], "topic create t -p 6"); code != 0 {
 		t.Fatal(errs)

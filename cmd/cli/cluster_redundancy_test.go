@@ -8,6 +8,7 @@ import (
 )
 
 func TestASingleNodeWarnsOnlyOfRedundancyThatIsConfigured(t *testing.T) {
+	t.Parallel()
 	addr := troupetest.Start(t).Bootstrap()[0]
 	for _, line := range []string{"topic create t", "cluster health"} {
 		if out, errs, code := execute(t, addr, line); code != 0 || strings.Contains(out+errs, "warn") {

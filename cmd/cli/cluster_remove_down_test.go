@@ -8,6 +8,7 @@ import (
 )
 
 func TestRemoveNodeWarnsIfTheOtherCompleteReplicasAreDown(t *testing.T) {
+	t.Parallel()
 	const warning = "all other complete replicas of 1 partition are on nodes that are down"
 	cluster := troupetest.Start(t, troupetest.Nodes(5), troupetest.Set("auto.replica.rebalance.enable", "false"),
 		troupetest.Set("min.insync.replicas", "2"))

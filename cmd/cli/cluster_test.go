@@ -14,7 +14,10 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
-func TestSizesAreShownByDirectoryTopicAndPartition(t *testing.T) { eachBroker(t, sizes) }
+func TestSizesAreShownByDirectoryTopicAndPartition(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, sizes)
+}
 
 func sizes(t *testing.T, addr string) {
 	fill(t, addr, 100, 0)
@@ -54,6 +57,7 @@ func sizes(t *testing.T, addr string) {
 
 // What the metadata does not know is listed, and deleted only when somebody agrees to what exactly goes.
 func TestStraysAreListedAndDeleted(t *testing.T) {
+	t.Parallel()
 	const id = "AAAAAAAAAAAAAAAAAAAABQ"
 	addr := testkit.Address(t)
 	dir := t.TempDir()

@@ -31,6 +31,7 @@ func tieredDev(t *testing.T, dir string) (string, func(...string) func() int, fu
 }
 
 func TestALostPartitionDirectoryIsRestoredFromTheStore(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	addr, start, expect := tieredDev(t, dir)
 	stop := start("--tiered")
@@ -61,6 +62,7 @@ func TestALostPartitionDirectoryIsRestoredFromTheStore(t *testing.T) {
 }
 
 func TestTieringCommandsFollowTheLossOfTheStore(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "my data #1")
 	addr, start, expect := tieredDev(t, dir)
 	stop := start()

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAnUpgradeThatIsRefusedHasNoResult(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	dir := t.TempDir()
 	begin := func(more ...string) (stop func() int) {

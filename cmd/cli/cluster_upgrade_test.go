@@ -10,6 +10,7 @@ import (
 )
 
 func TestALevelIsFinalisedOnce(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	dir := t.TempDir()
 	begin := func(unstable string) (*screen, func() int) {

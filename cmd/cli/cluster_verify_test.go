@@ -25,6 +25,7 @@ func awaitOutput(t *testing.T, addr, line string, exit int, texts ...string) {
 }
 
 func TestCommandsFollowTheLossOfANode(t *testing.T) {
+	t.Parallel()
 	manual := func() []string { return []string{"--set", "auto.replica.rebalance.enable=false"} }
 	addrs, stops := threeNodes(t, manual)
 	expect := func(line string, exit int, texts ...string) {
@@ -67,6 +68,7 @@ func TestCommandsFollowTheLossOfANode(t *testing.T) {
 }
 
 func TestAFrozenBootstrapBrokerIsSkipped(t *testing.T) {
+	t.Parallel()
 	frozenAddr, addr := testkit.Address(t), testkit.Address(t)
 	frozen, err := net.Listen("tcp", frozenAddr)
 	if err != nil {

@@ -96,6 +96,7 @@ func TestValuesAreCompleted(t *testing.T) {
 
 // TestCompletionIsSilentAndShort guards that the tab key never waits for a broker that is not there, or says nothing.
 func TestCompletionIsSilentAndShort(t *testing.T) {
+	t.Parallel()
 	muteAddr := testkit.Address(t)
 	mute, err := net.Listen("tcp", muteAddr)
 	if err != nil {

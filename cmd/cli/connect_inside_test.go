@@ -25,6 +25,7 @@ func withWorker(listener string) (out []string) {
 
 // TestABrokerHasAWorker that cannot listen at first, which is nothing to the broker. When they stop, the worker still writes that its task has ended.
 func TestABrokerHasAWorker(t *testing.T) {
+	t.Parallel()
 	brokers, worker := testkit.Address(t), testkit.Address(t)
 	taken, err := net.Listen("tcp", worker)
 	if err != nil {
@@ -57,6 +58,7 @@ func TestABrokerHasAWorker(t *testing.T) {
 
 // TestASecureBrokerHasAWorker with nothing else set, and lets nobody in by it.
 func TestASecureBrokerHasAWorker(t *testing.T) {
+	t.Parallel()
 	worker := testkit.Address(t)
 	data := filepath.Join(t.TempDir(), "data")
 	start := []string{"start", "--secure", "--set", "log.dirs=" + data,

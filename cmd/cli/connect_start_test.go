@@ -76,6 +76,7 @@ func TestWorkersThatCannotStartSayWhy(t *testing.T) {
 // TestWorkersSpeakTLS, also to each other: one of the two has to ask the other who decides, as the user who asked. The brokers' listener has nothing to do with it. The second time all
 // certificates are others, of another authority.
 func TestWorkersSpeakTLS(t *testing.T) {
+	t.Parallel()
 	brokers, ca := troupeAt(t), ssltest.Authority(t, "ca")
 	ports := []string{testkit.PortText(t), testkit.PortText(t)}
 	own := ca.Sign(t, "worker").Keystore(t)
@@ -112,6 +113,7 @@ func TestWorkersSpeakTLS(t *testing.T) {
 
 // TestAWorkerLogsIn, and so do the clients of its connectors.
 func TestAWorkerLogsIn(t *testing.T) {
+	t.Parallel()
 	worker := testkit.Address(t)
 	l, _ := newLiveNode(t)
 	log, stop := startServer(t, "connect", "--set", "bootstrap.servers="+l.guarded, "--set", "listeners=http://"+worker,

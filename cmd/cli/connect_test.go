@@ -79,6 +79,7 @@ func TestAConnectorBeginsAsItsFileSays(t *testing.T) {
 }
 
 func TestConnectorsAreTalkedAbout(t *testing.T) {
+	t.Parallel()
 	good, _ := workerAt(t, map[string]string{
 		"GET /connectors?expand=info&expand=status": `{"a":{"info":` + anInfo + `,"status":` + aStatus + `}}`,
 		"GET /connectors/a":                         anInfo, "GET /connectors/a/status": aStatus,

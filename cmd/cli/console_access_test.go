@@ -101,6 +101,7 @@ func vaultState(admin registryUser) (state string) {
 }
 
 func TestConsoleAuthorizesEveryRoute(t *testing.T) {
+	t.Parallel()
 	console, worker := testkit.Address(t), testkit.Address(t)
 	b := startSecuredRegistry(t, "console.listener="+console, "connect.enable=true", "log.durability=os",
 		"connect.listeners=https://"+worker, "group.initial.rebalance.delay.ms=0",

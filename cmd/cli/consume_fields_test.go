@@ -9,6 +9,7 @@ import (
 )
 
 func TestConsumeFiltersByField(t *testing.T) {
+	t.Parallel()
 	u := newSchemaUser(t)
 	u.expect("", "topic create t", 0)
 	u.expect(moneyAvro, "schema register t-value -", 0)

@@ -3,6 +3,7 @@ package cli
 import "testing"
 
 func TestAGroupWhoseRecordsAreGoneIsAtTheEnd(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	fill(t, addr, 5, 0)
 	for _, line := range []string{"consume t -g g -n 2", "topic trim t --to end --yes"} {

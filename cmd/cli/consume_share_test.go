@@ -52,6 +52,7 @@ func (s *slowPoll) OnFetchRecordBuffered(*kgo.Record) { s.acquired.Add(1) }
 func (*slowPoll) OnFetchRecordUnbuffered(*kgo.Record, bool) { time.Sleep(100 * time.Millisecond) }
 
 func TestAMemberAcquiresNothingWhileItHoldsARecord(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	s := &session{addr: addr}
 	clitest.FakeCluster(t, addr, "fake")

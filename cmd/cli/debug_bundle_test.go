@@ -26,6 +26,7 @@ import (
 
 // The system takes connections for a process that hangs.
 func TestABundleDoesNotWaitForEver(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", testkit.Address(t))
 	if err != nil {
 		t.Fatal(err)
@@ -40,6 +41,7 @@ func TestABundleDoesNotWaitForEver(t *testing.T) {
 
 // TestNoSecretIsInABundle plants secrets wherever a broker can be told one, and looks for them in all that it writes and that a bundle has (CVE-2026-33558).
 func TestNoSecretIsInABundle(t *testing.T) {
+	t.Parallel()
 	guarded := testkit.Address(t)
 	addr, web := testkit.Address(t), testkit.Address(t)
 	planted := func(name string) string { return "planted-" + strings.ReplaceAll(name, ".", "-") }

@@ -80,6 +80,7 @@ func (b *tieredBroker) read(flags string, exit int) (offsets []int) {
 }
 
 func TestTheStoreIsReadAndVerifiedWithAndWithoutABroker(t *testing.T) {
+	t.Parallel()
 	b := startTiered(t)
 	url := "file://" + b.store
 	b.expect("topic trim t --to 42 --yes", 0)
@@ -120,6 +121,7 @@ func TestTheStoreIsReadAndVerifiedWithAndWithoutABroker(t *testing.T) {
 }
 
 func TestLocalRecordsAreReadableAfterAStartWithoutTheStore(t *testing.T) {
+	t.Parallel()
 	b := startTiered(t)
 	b.stop()
 	if err := os.RemoveAll(b.store); err != nil {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAClientAuthenticatesWithADelegationToken(t *testing.T) {
+	t.Parallel()
 	plain, guarded := testkit.Address(t), testkit.Address(t)
 	log, _ := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "http.listener=",
 		"--set", "delegation.token.secret.key=shared by all nodes",

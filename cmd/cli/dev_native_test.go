@@ -49,6 +49,7 @@ func produceNatively(t *testing.T, address, secret string, connect time.Duration
 }
 
 func TestDevServesNativeClients(t *testing.T) {
+	t.Parallel()
 	nativePort := testkit.PortText(t)
 	const acls = "--topics orders:3 --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	for name, c := range map[string]struct {

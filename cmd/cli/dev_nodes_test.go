@@ -13,6 +13,7 @@ import (
 
 // A cluster of dev comes up with one banner, serves through any of its nodes, and comes up again with its data.
 func TestDevRunsAClusterAcrossRestarts(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	port, httpPort := devPorts(t)
 	dev := func(nodes int) []string {
@@ -75,6 +76,7 @@ func TestDevSaysWhichPortIsTaken(t *testing.T) {
 
 // While most of the voters are away nobody can be fenced, so the metadata goes on to say that all is well.
 func TestHealthLooksForTheNodesThemselves(t *testing.T) {
+	t.Parallel()
 	var nodes []*screen
 	var stops []func() int
 	port := testkit.Ports(t, 6)

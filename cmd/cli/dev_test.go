@@ -83,6 +83,7 @@ func devPorts(t *testing.T) (port, httpPort int) {
 }
 
 func TestDevServesProducersAndConsumersAcrossRestarts(t *testing.T) {
+	t.Parallel()
 	port, httpPort := testkit.PortText(t), testkit.PortText(t)
 	dir := t.TempDir()
 	args := []string{"dev", "--data", dir, "--port", port, "--http-port", httpPort, "--topics", "orders:3,payments"}

@@ -39,6 +39,7 @@ func unreachable(c *kfake.Cluster, addr string) {
 }
 
 func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
+	t.Parallel()
 	addr, advertised := testkit.Address(t), testkit.Address(t)
 	unreachable(clitest.FakeCluster(t, addr, "wall"), advertised)
 	for _, line := range []string{"consume t -e", "topic describe t", "topic create x"} {
@@ -54,6 +55,7 @@ func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
 }
 
 func TestAProduceThatStallsSaysSo(t *testing.T) {
+	t.Parallel()
 	addr, advertised := testkit.Address(t), testkit.Address(t)
 	unreachable(clitest.FakeCluster(t, addr, "wall"), advertised)
 	// The timeout can expire before the bootstrap broker has responded.

@@ -63,6 +63,7 @@ func speaking(t *testing.T) (lines []string) {
 // TestEveryCommandSaysWhatIsBehindThePort lets every command speak to what is no broker, or one that does not let it in. Each ends at once, says
 // why in one sentence and what to do in another, and nothing else: above all not that it did something.
 func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
+	t.Parallel()
 	web, silent, secure := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	closed := testkit.Address(t)
 	l, _ := newLiveNode(t)

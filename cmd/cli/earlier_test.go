@@ -18,6 +18,7 @@ import (
 // TestAnEarlierBuildsDataIsServedOn starts on testdata/earlier.tar.zst: the log directory of a node that an earlier build left when it was killed, with small
 // flushes in the journal alone. In it are orders (1 to 30, and 31 to 40 in a transaction), which the group readers has read, and latest, which is compacted.
 func TestAnEarlierBuildsDataIsServedOn(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	dir := t.TempDir()
 	unpack(t, filepath.Join("testdata", "earlier.tar.zst"), dir)

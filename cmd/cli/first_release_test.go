@@ -21,6 +21,7 @@ func TestConfigDocsReportEnforced(t *testing.T) {
 }
 
 func TestDataWithoutALevelWaitsForTheUpgrade(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	dir, second := t.TempDir(), t.TempDir()
 	unpack(t, filepath.Join("testdata", "earlier.tar.zst"), dir)

@@ -99,6 +99,7 @@ func groupHasItsMember(t *testing.T, addr, kind, assignor string) {
 }
 
 func TestGroupOfEitherGenerationIsDescribed(t *testing.T) {
+	t.Parallel()
 	t.Run("classic", func(t *testing.T) {
 		eachBroker(t, func(t *testing.T, addr string) {
 			joinGroup(t, addr, kgo.Balancers(kgo.RangeBalancer()))
@@ -114,6 +115,7 @@ func TestGroupOfEitherGenerationIsDescribed(t *testing.T) {
 }
 
 func TestGroupInUseIsNotMoved(t *testing.T) {
+	t.Parallel()
 	eachBroker(t, func(t *testing.T, addr string) {
 		joinGroup(t, addr)
 		for _, line := range []string{"group seek g --to earliest", "group seek g --to earliest --dry-run", "group delete g --yes", "group delete g --topic t --yes"} {
@@ -131,8 +133,10 @@ func TestGroupInUseIsNotMoved(t *testing.T) {
 
 // TestInterruptedMemberCommitsAndLeaves stands for Ctrl-C: what was printed is committed, and the group is empty at once.
 func TestInterruptedMemberCommitsAndLeaves(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range []string{records.ProtocolClassic, records.ProtocolConsumer} {
 		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
 			eachBroker(t, func(t *testing.T, addr string) { interruptMember(t, addr, protocol) })
 		})
 	}
@@ -195,6 +199,7 @@ func TestLagIsShownAgainUntilInterrupted(t *testing.T) {
 
 // TestGroupHasSettings changes them by one command and sees them in two.
 func TestGroupHasSettings(t *testing.T) {
+	t.Parallel()
 	eachBroker(t, func(t *testing.T, addr string) {
 		joinGroup(t, addr, kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 		for _, step := range []struct {

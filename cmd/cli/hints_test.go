@@ -92,6 +92,7 @@ func completeTree() *cobra.Command {
 }
 
 func TestCommandsInHintsAndDocsExist(t *testing.T) {
+	t.Parallel()
 	root, tree, total := completeTree(), os.DirFS("../.."), 0
 	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
 		if slices.Contains([]string{".git", "bin", "dist", "simulations", "troupe-data"}, name) && d.IsDir() {

@@ -58,6 +58,7 @@ func startWithTable(t *testing.T, status *atomic.Pointer[protocol.TableStatus]) 
 }
 
 func TestTheStatusOfAnIcebergTableReachesOperators(t *testing.T) {
+	t.Parallel()
 	var status atomic.Pointer[protocol.TableStatus]
 	o, web := startWithTable(t, &status)
 	o.expect("topic create a.b --set iceberg.enable=true", 0)
@@ -105,6 +106,7 @@ func TestTheStatusOfAnIcebergTableReachesOperators(t *testing.T) {
 }
 
 func TestAnIcebergTableIsStoppedWithoutAWriterAndUnknownWithoutALeader(t *testing.T) {
+	t.Parallel()
 	c := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set(config.IcebergURL, "file:///unused"))
 	o := tableOperator{t, strings.Join(c.Bootstrap(), ",")}
 	o.expect("topic create t -p 1 --replication 1 --set iceberg.enable=true", 0)

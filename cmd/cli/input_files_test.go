@@ -11,6 +11,7 @@ import (
 )
 
 func TestSavedFiles(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	dir := t.TempDir()
 	s, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",

@@ -52,6 +52,7 @@ http.listener=
 // A file of Kafka's starts as it is. The controllers' port is closed, and every answer that names a broker names it as Kafka does: by the host of
 // its listener, or by the address that the client used.
 func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
+	t.Parallel()
 	port, controllers := testkit.Port(t), testkit.Port(t)
 	for _, c := range []struct{ host, dial, want string }{
 		{"", "127.0.0.1", "127.0.0.1"}, {"localhost", "127.0.0.1", "localhost"}, {"0.0.0.0", "127.0.0.1", "127.0.0.1"}, {"[::1]", "::1", "::1"}, {"[::]", "::1", "::1"},

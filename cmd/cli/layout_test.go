@@ -15,6 +15,7 @@ import (
 )
 
 func TestANodeWithHiddenTopicsIsNotEmpty(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	s, _ := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=true")

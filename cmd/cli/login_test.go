@@ -83,6 +83,7 @@ func runToEnd(t *testing.T, stdin, line string) (stdout, stderr string, code int
 
 // What is wrong with a login is told apart.
 func TestALoginThatFailsSaysWhy(t *testing.T) {
+	t.Parallel()
 	l, _ := newLiveNode(t)
 	for args, want := range map[string]string{
 		"topic list -b " + l.guarded + " --user alice --password secret --sasl-mechanism PLAIN":      "the mechanism is not enabled",
@@ -101,6 +102,7 @@ func TestALoginThatFailsSaysWhy(t *testing.T) {
 
 // A password that has got out is replaced so that it no longer lets anybody in.
 func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
+	t.Parallel()
 	l, _ := newLiveNode(t)
 	for _, c := range []struct{ password, flag string }{{"old", "--mechanism SCRAM-SHA-512"}, {"new", "--replace"}} {
 		if _, stderr, code := runToEnd(t, c.password+"\n", "user create bob -b "+l.open+" "+c.flag); code != 0 {
@@ -117,6 +119,7 @@ func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
 
 // Every range that has an end ends, whatever the log holds.
 func TestRangesWithAnEndEnd(t *testing.T) {
+	t.Parallel()
 	l, _ := newLiveNode(t)
 	b := " -b " + l.open
 	if _, stderr, code := runToEnd(t, "", "topic create t -p 1"+b); code != 0 {
@@ -143,6 +146,7 @@ func TestRangesWithAnEndEnd(t *testing.T) {
 
 // A member of a group goes on when the broker comes back.
 func TestAMemberOutlivesARestart(t *testing.T) {
+	t.Parallel()
 	l, restart := newLiveNode(t)
 	b := " -b " + l.open
 	if _, stderr, code := runToEnd(t, "", "topic create t -p 1"+b); code != 0 {
@@ -184,6 +188,7 @@ func TestAMemberOutlivesARestart(t *testing.T) {
 }
 
 func TestWhatJSONDoesNotSayIsNotGuessed(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	clitest.FakeCluster(t, addr, "json")
 	for input, want := range map[string]string{

@@ -113,6 +113,7 @@ func (m *mirrorPair) start() (stop func() int) {
 }
 
 func TestAMirrorWithFlagsCopiesOrListsEverything(t *testing.T) {
+	t.Parallel()
 	inBothModes(t, func(m *mirrorPair) {
 		special := []string{"stock.replica", "__app", "device-heartbeats", "hr-pay"}
 		for _, topic := range special {
@@ -149,6 +150,7 @@ func TestAMirrorWithFlagsCopiesOrListsEverything(t *testing.T) {
 }
 
 func TestEachMirroredTopicFailsAndIsPromotedAlone(t *testing.T) {
+	t.Parallel()
 	inBothModes(t, func(m *mirrorPair) {
 		m.do("topic create a_b clash -p 1 NEW", "produce clash NEW")
 		for _, topic := range []string{"a.b", "clash", "secret", "keyless", "orders", "bills"} {
@@ -183,6 +185,7 @@ func TestEachMirroredTopicFailsAndIsPromotedAlone(t *testing.T) {
 }
 
 func TestPromoteRefusesAnOpenTransactionAndAMissedTombstone(t *testing.T) {
+	t.Parallel()
 	inBothModes(t, func(m *mirrorPair) {
 		m.do("topic create orders -p 1 OLD", "topic create users -p 1 -c cleanup.policy=compact -c segment.ms=50 "+
 			"-c min.cleanable.dirty.ratio=0 -c delete.retention.ms=1 OLD")
@@ -211,6 +214,7 @@ func TestPromoteRefusesAnOpenTransactionAndAMissedTombstone(t *testing.T) {
 }
 
 func TestAMirrorKeepsTheRegistryReadOnlyUntilItsPromotion(t *testing.T) {
+	t.Parallel()
 	inBothModes(t, func(m *mirrorPair) {
 		const closed = `schema\.registry\.read\.only +true|mirror\.source +source/`
 		m.do("topic create _schemas -p 1 -c cleanup.policy=compact OLD")

@@ -10,6 +10,7 @@ import (
 
 // TestAPausedMirrorStaysSo: also when its process is started anew, with offsets of either kind.
 func TestAPausedMirrorStaysSo(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"", " --keep-offsets"} {
 		from, to, clusters, run := mirrored(t)
 		clusters += kind

@@ -13,6 +13,7 @@ import (
 )
 
 func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
+	t.Parallel()
 	from := testkit.Address(t)
 	source := clitest.FakeCluster(t, from, "fake")
 	to, _ := newLiveNode(t)
@@ -43,6 +44,7 @@ func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
 }
 
 func TestAGroupThatDoesNotAnswerMayBeLacking(t *testing.T) {
+	t.Parallel()
 	from := testkit.Address(t)
 	source := clitest.FakeCluster(t, from, "fake")
 	to, _ := newLiveNode(t)

@@ -56,6 +56,7 @@ func mirrored(t *testing.T) (from, to liveNode, clusters string, run func(line s
 
 // TestAMirrorIsPromoted copies from one cluster to another, and then says what is missing: nothing, and later what was written meanwhile.
 func TestAMirrorIsPromoted(t *testing.T) {
+	t.Parallel()
 	from, to, clusters, run := mirrored(t)
 	run("topic create orders -p 1 -b "+from.open, 0)
 	run("produce orders -b "+from.open, 0)
@@ -80,6 +81,7 @@ func TestAMirrorIsPromoted(t *testing.T) {
 
 // Promotion ends no process, so that the one which is to resume does not lead.
 func TestAMirrorIsResumedBesideItsLeader(t *testing.T) {
+	t.Parallel()
 	from, _, clusters, run := mirrored(t)
 	run("topic create orders -p 1 -b "+from.open, 0)
 	first, stop := startServer(t, strings.Fields("mirror"+clusters)...)
@@ -94,6 +96,7 @@ func TestAMirrorIsResumedBesideItsLeader(t *testing.T) {
 
 // TestACopyWithTheSameOffsetsIsPromoted: nobody can write to it before, and everybody after.
 func TestACopyWithTheSameOffsetsIsPromoted(t *testing.T) {
+	t.Parallel()
 	from, to, clusters, run := mirrored(t)
 	run("topic create orders -p 1 -b "+from.open, 0)
 	run("produce orders --transaction -b "+from.open, 0)

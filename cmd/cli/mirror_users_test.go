@@ -9,6 +9,7 @@ import (
 
 // TestAMirrorSaysWhichUsersAreLacking, and its commands make them. Both clusters have alice, with one mechanism.
 func TestAMirrorSaysWhichUsersAreLacking(t *testing.T) {
+	t.Parallel()
 	from, to, clusters, run := mirrored(t)
 	run("user create alice --mechanism SCRAM-SHA-512 -b "+from.open, 0)
 	run("user create bob --iterations 8192 -b "+from.open, 0)

@@ -30,6 +30,7 @@ func holds(t *testing.T, addr string, id int32) (replicas, leads int) {
 
 // A cluster loses and gets back a node without losing a record: what a dry run says is what is done.
 func TestANodeIsDrainedAndRebalanced(t *testing.T) {
+	t.Parallel()
 	addrs, stops := threeNodes(t)
 	addr := addrs[0]
 	if _, errs, code := execute(t, addr, "topic create t -p 6 --replication 2"); code != 0 {
@@ -118,6 +119,7 @@ func TestANodeIsDrainedAndRebalanced(t *testing.T) {
 }
 
 func TestReplicasGoWhereTheyAreWanted(t *testing.T) {
+	t.Parallel()
 	addrs, stops := threeNodes(t)
 	addr := addrs[1]
 	if _, errs, code := execute(t, addr, "topic create t -p 3 --replication 1"); code != 0 {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestNoconnectRefusesConnect(t *testing.T) {
+	t.Parallel()
 	for _, args := range [][]string{
 		{"connect"},
 		{"connect", "list", "-o", "json"},

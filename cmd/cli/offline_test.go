@@ -25,6 +25,7 @@ func linesFile(t *testing.T, n int) string {
 }
 
 func TestAnOfflinePartitionAffectsOnlyItself(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	addr, one := strings.Join(cluster.Bootstrap(), ","), linesFile(t, 1)
 	expect := func(line string, exit int, texts ...string) {
@@ -53,6 +54,7 @@ func TestAnOfflinePartitionAffectsOnlyItself(t *testing.T) {
 }
 
 func TestGroupsOfAnOfflineCoordinatorAreNotSaidToBeMissing(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set("offsets.topic.replication.factor", "1"),
 		troupetest.Set("offsets.topic.num.partitions", "1"))
 	addr := strings.Join(cluster.Bootstrap(), ",")
@@ -65,6 +67,7 @@ func TestGroupsOfAnOfflineCoordinatorAreNotSaidToBeMissing(t *testing.T) {
 }
 
 func TestConsumeReportsDeletedRecords(t *testing.T) {
+	t.Parallel()
 	addr, ten := troupetest.Start(t).Bootstrap()[0], linesFile(t, 10)
 	const loss = "offsets 2 to 4 of partition 0 of topic t were deleted"
 	expect := func(line string, exit int, out string, warns bool) {

@@ -21,6 +21,7 @@ func TestAGroupIsNotMovedToAStartThatIsNotKnown(t *testing.T) {
 
 // Timestamps below zero are no times for a broker: -1 is the end of the log, and most are errors.
 func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	fill(t, addr, 10, 0, 1)
 	for _, at := range []string{"-36500d", "1026-05-01", "1969-12-31T23:59:59.999Z"} {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestOnlyExplicitReassignmentsPin(t *testing.T) {
+	t.Parallel()
 	addrs, _ := threeNodes(t)
 	for _, step := range []struct{ command, prints, pinned string }{
 		{"topic create t -p 3 --replication 1", "", ""},

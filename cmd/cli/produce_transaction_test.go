@@ -45,7 +45,10 @@ func values(t *testing.T, addr, flags string) string {
 	return strings.Join(strings.Fields(out), " ")
 }
 
-func TestATransactionIsAllOrNothing(t *testing.T) { eachBroker(t, allOrNothing) }
+func TestATransactionIsAllOrNothing(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, allOrNothing)
+}
 
 func allOrNothing(t *testing.T, addr string) {
 	if out, errs, code := produceTo(addr, "a\nb\n", "t -p 0 --transaction -o json"); code != 0 || !strings.Contains(out, `"transaction": "committed"`) {
@@ -72,7 +75,10 @@ func allOrNothing(t *testing.T, addr string) {
 	}
 }
 
-func TestAnInterruptedTransactionIsAborted(t *testing.T) { eachBroker(t, interruptTransaction) }
+func TestAnInterruptedTransactionIsAborted(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, interruptTransaction)
+}
 
 func interruptTransaction(t *testing.T, addr string) {
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -95,7 +101,10 @@ func interruptTransaction(t *testing.T, addr string) {
 	}
 }
 
-func TestControlRecordsAreShownWhenAskedFor(t *testing.T) { eachBroker(t, showsControl) }
+func TestControlRecordsAreShownWhenAskedFor(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, showsControl)
+}
 
 func showsControl(t *testing.T, addr string) {
 	clitest.WithTransactions(t, addr)
@@ -130,6 +139,7 @@ func showsControl(t *testing.T, addr string) {
 }
 
 func TestTheTopicMayComeFromTheInput(t *testing.T) {
+	t.Parallel()
 	eachBroker(t, func(t *testing.T, addr string) {
 		out, errs, code := produceTo(addr, "t 1 a\nt 0 b\n", `-f '%t %p %v\n' --echo`)
 		if code != 0 || !strings.Contains(out, "t partition 1 offset 0\n") || !strings.Contains(out, "t partition 0 offset 0\n") {
@@ -151,7 +161,10 @@ func TestTheTopicMayComeFromTheInput(t *testing.T) {
 	})
 }
 
-func TestSeekToWhereAnotherGroupStands(t *testing.T) { eachBroker(t, seeksLike) }
+func TestSeekToWhereAnotherGroupStands(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, seeksLike)
+}
 
 func seeksLike(t *testing.T, addr string) {
 	fill(t, addr, 10, 0, 1)

@@ -69,6 +69,7 @@ func TestAProfileMakesNoPathOfAnEmptyLocation(t *testing.T) {
 }
 
 func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
+	t.Parallel()
 	at := map[string]string{}
 	for _, name := range []string{"flag", "override", "file", "named", "env", "used"} {
 		at[name] = testkit.Address(t)
@@ -190,6 +191,7 @@ func TestPropertiesThatCannotBeHonoured(t *testing.T) {
 }
 
 func TestPropertiesOfAJavaClientLogIn(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	clitest.FakeCluster(t, addr, "sasl", kfake.SeedTopics(1, "here"), kfake.EnableSASL(),
 		kfake.Superuser("PLAIN", "alice", `se"cret`), kfake.Superuser("SCRAM-SHA-512", "bob", "b"))

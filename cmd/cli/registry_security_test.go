@@ -144,6 +144,7 @@ var registryRoutes = []struct {
 }
 
 func TestRegistryAuthorizesEveryRoute(t *testing.T) {
+	t.Parallel()
 	b := startSecuredRegistry(t)
 	b.command("user create alice --new-password-file "+ssltest.File(t, "password"), "")
 	b.command("acl allow alice write topic:orders topic:s* --subject shared.*", " subject:shared.*")
@@ -186,6 +187,7 @@ func TestRegistryAuthorizesEveryRoute(t *testing.T) {
 }
 
 func TestRegistryAuthenticatesLikeTheBroker(t *testing.T) {
+	t.Parallel()
 	key, check := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), registryUser{T: t}.check
 	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public()}}})
 	check(err)
@@ -225,6 +227,7 @@ func TestRegistryAuthenticatesLikeTheBroker(t *testing.T) {
 }
 
 func TestDevServesTheRegistryUnlessItsExplicitPortIsBusy(t *testing.T) {
+	t.Parallel()
 	if busy, err := net.Listen("tcp", "127.0.0.1:8081"); err == nil { // otherwise it is busy already
 		defer func() { _ = busy.Close() }()
 	}

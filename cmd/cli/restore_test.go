@@ -34,6 +34,7 @@ func serveUntil(t *testing.T, line, text string) (stop func() int) {
 }
 
 func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	store, original, restored := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "new")
 	url, expect := " file://"+store, expectOnce(t, addr)
@@ -91,6 +92,7 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 }
 
 func TestSecureRestoreKeepsPasswordsUnlessAskedTo(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	store, original, restored, expect := t.TempDir(), t.TempDir(), t.TempDir(), expectOnce(t, addr)
 	admin := func(ca, password string) string {
@@ -115,12 +117,14 @@ func TestSecureRestoreKeepsPasswordsUnlessAskedTo(t *testing.T) {
 }
 
 func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
-	addr := testkit.Address(t)
+	t.Parallel()
 	for name, c := range map[string]struct{ flags, trigger string }{
 		"found by the periodic check": {flags: " --set backup.retention.ms=10000", trigger: "topic list"},
 		"found through a restore":     {trigger: "topic restore orders --as copy"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addr := testkit.Address(t)
 			store, expect := t.TempDir(), expectOnce(t, addr)
 			s, _ := startServer(t, strings.Fields("start "+strings.Join(backupFlags(store), " ")+c.flags+
 				nodeFlags("PLAINTEXT", addr, t.TempDir()))...)
@@ -145,6 +149,7 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 }
 
 func TestTopicRestoreDoesNotGuessBetweenTopicsOfOneName(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	expect := startAlone(t, addr, backupFlags(t.TempDir())...)
 	for _, lines := range []string{"wanted\n", "unwanted\n"} {
@@ -165,6 +170,7 @@ func TestTopicRestoreDoesNotGuessBetweenTopicsOfOneName(t *testing.T) {
 }
 
 func TestBackupKeepsSecretsAndReportsALostKey(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	store, expect := t.TempDir(), expectOnce(t, addr)
 	start := "start --set backup.secret.topics=vault " + strings.Join(backupFlags(store), " ") +
@@ -197,6 +203,7 @@ func TestBackupKeepsSecretsAndReportsALostKey(t *testing.T) {
 }
 
 func TestBackupReportsAStoreThatHasLostItsSeries(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	disk, expect := filepath.Join(t.TempDir(), "disk"), expectOnce(t, addr)
 	start := "start " + strings.Join(backupFlags(t.TempDir()), " ") + " --set backup.url=file://" + disk +
@@ -221,6 +228,7 @@ func TestBackupReportsAStoreThatHasLostItsSeries(t *testing.T) {
 }
 
 func TestTopicsAreRestoredAtOnceWithAWordOnOpenTransactions(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	expect := startAlone(t, addr, backupFlags(t.TempDir())...)
 	expect("topic create orders", 0)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestRolesAreManagedAndChecked(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	defer serveUntil(t, "start --set http.listener= --set listeners=PLAINTEXT://"+addr+" --set log.dirs="+t.TempDir()+
 		" --set authorizer.class.name="+config.StandardAuthorizer+" --set super.users=User:ANONYMOUS", `"ready"`)()

@@ -7,6 +7,7 @@ import (
 )
 
 func TestRootHelpGroupsCommandsByTask(t *testing.T) {
+	t.Parallel()
 	root := completeTree()
 	if !root.AllChildCommandsHaveGroup() {
 		t.Error("a command is in no group")

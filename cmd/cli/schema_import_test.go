@@ -13,6 +13,7 @@ import (
 )
 
 func TestSchemaImport(t *testing.T) {
+	t.Parallel()
 	source, target := newSchemaUser(t), newSchemaUser(t)
 	source.request("PUT", "/mode", `{"mode":"IMPORT"}`)
 	source.request("POST", "/subjects/old/versions",
@@ -76,6 +77,7 @@ func TestSchemaImport(t *testing.T) {
 }
 
 func TestSchemaImportKeepsSettingsAliasesAndRules(t *testing.T) {
+	t.Parallel()
 	source, target := newSchemaUser(t), newSchemaUser(t)
 	source.request("PUT", "/config", `{"validateNewSchemas":false,"validateRules":true,"compatibilityGroup":"major"}`)
 	source.request("PUT", "/config/ruled", `{"defaultMetadata":{"properties":{"owner":"me"}},"validateFields":true}`)
@@ -110,6 +112,7 @@ func TestSchemaImportKeepsSettingsAliasesAndRules(t *testing.T) {
 }
 
 func TestImportReservesTheIDsOfDeletedSchemas(t *testing.T) {
+	t.Parallel()
 	source, target := newSchemaUser(t), newSchemaUser(t)
 	for _, context := range []string{"", ":.eu:"} {
 		source.expect(`"int"`, "schema register "+context+"kept -", 0)

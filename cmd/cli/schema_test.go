@@ -65,6 +65,7 @@ func (u schemaUser) file(name, text string) string {
 }
 
 func TestSchemaCommands(t *testing.T) {
+	t.Parallel()
 	u := newSchemaUser(t)
 	next := moneyWith(`{"name":"unit","type":"string","default":""}`)
 	breaking := moneyWith(`{"name":"rate","type":"int"}`)
@@ -99,6 +100,7 @@ func TestSchemaCommands(t *testing.T) {
 }
 
 func TestSchemaRecordsRoundTrip(t *testing.T) {
+	t.Parallel()
 	u := newSchemaUser(t)
 	u.expect(`"string"`, "schema register name -", 0)
 	for topic, text := range map[string]string{"avro": moneyAvro, "proto": moneyProto, "json": moneyJSON} {
@@ -123,6 +125,7 @@ func TestSchemaRecordsRoundTrip(t *testing.T) {
 }
 
 func TestSchemaDecodeLosesNoRecord(t *testing.T) {
+	t.Parallel()
 	u := newSchemaUser(t)
 	u.expect(moneyAvro, "schema register :.eu:money -", 0)
 	var order struct{ GUID uuid.UUID }
@@ -143,6 +146,7 @@ func TestSchemaDecodeLosesNoRecord(t *testing.T) {
 }
 
 func TestSchemaCredentialsReachOnlyTheirRegistry(t *testing.T) {
+	t.Parallel()
 	var seen atomic.Value
 	refuse := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()

@@ -15,6 +15,7 @@ import (
 
 // TestSecureStart follows what --secure says to do, and does what it is there to prevent.
 func TestSecureStart(t *testing.T) {
+	t.Parallel()
 	addr, certified := testkit.Address(t), testkit.Address(t)
 	data := filepath.Join(t.TempDir(), "data")
 	start := func() func() int {

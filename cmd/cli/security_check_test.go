@@ -12,6 +12,7 @@ import (
 )
 
 func TestSecurityCheck(t *testing.T) {
+	t.Parallel()
 	const login = "--set listeners=SASL_PLAINTEXT://:9092"
 	const strangers = "--set authorizer.class.name=" + config.StandardAuthorizer + " --set super.users="
 	open, data := filepath.Join(t.TempDir(), "server.properties"), t.TempDir()

@@ -17,6 +17,7 @@ import (
 
 // A cluster that wants certificates is reached by flags, and by the properties of Java's clients and of librdkafka.
 func TestCertificatesOfAClient(t *testing.T) {
+	t.Parallel()
 	addr, otherHost, expired := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	ca, foreign := ssltest.Authority(t, "ca"), ssltest.Authority(t, "foreign")
 	clitest.FakeCluster(t, addr, "tls", kfake.SeedTopics(1, "here"),

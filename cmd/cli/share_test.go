@@ -15,6 +15,7 @@ import (
 
 // TestAQueueWithDeadLetters goes the way of docs/queues.md.
 func TestAQueueWithDeadLetters(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	for _, step := range []struct{ line, says string }{
 		{"topic create dlq.t -c errors.deadletterqueue.group.enable=true", "dlq.t"},
@@ -34,6 +35,7 @@ func TestAQueueWithDeadLetters(t *testing.T) {
 }
 
 func TestWhyOfAShareGroup(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t", "consume t --share g -n 1"} {
 		if _, errs, code := (&session{addr: addr}).run("one\n", splitWords(line)); code != 0 {
@@ -64,6 +66,7 @@ func TestWhyOfAShareGroup(t *testing.T) {
 
 // What cannot be compressed grows by it.
 func TestADeadLetterThatIsTooLargeOnceCompressedHasNoCopy(t *testing.T) {
+	t.Parallel()
 	addr, job := troupeAt(t), make([]byte, 600_000)
 	rand.Read(job)
 	for _, line := range []string{
@@ -83,6 +86,7 @@ func TestADeadLetterThatIsTooLargeOnceCompressedHasNoCopy(t *testing.T) {
 }
 
 func TestAQueueKeepsWhatWasNotPrinted(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	s := &session{addr: addr}
 	s.run("", splitWords("group alter g -c share.auto.offset.reset=earliest"))
@@ -97,6 +101,7 @@ func TestAQueueKeepsWhatWasNotPrinted(t *testing.T) {
 }
 
 func TestWhatIsNoQueueIsSaid(t *testing.T) {
+	t.Parallel()
 	s := &session{addr: troupeAt(t)}
 	s.run("", splitWords("group seek readers --to start -t t"))
 	for line, says := range map[string]string{

@@ -56,6 +56,7 @@ func (t teller) comesToSay(line string, texts ...string) {
 }
 
 func TestApplicationsAreSeenAndBeginAnew(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	if _, errs, code := (&session{addr: addr}).run("a\nb\na\n", splitWords("produce t -p 0")); code != 0 {
 		t.Fatal(errs)

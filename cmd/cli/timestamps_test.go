@@ -15,6 +15,7 @@ import (
 )
 
 func TestConsumePrintsOutOfRangeTimestampsExactly(t *testing.T) {
+	t.Parallel()
 	s := &session{addr: testkit.Address(t)}
 	server, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+s.addr, "--set", "http.listener=",
 		"--set", "log.dirs="+t.TempDir(), "--set", "group.initial.rebalance.delay.ms=0")

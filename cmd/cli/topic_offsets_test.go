@@ -9,7 +9,10 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
-func TestOffsetsAreListedByTimeWithoutAGroup(t *testing.T) { eachBroker(t, listsOffsets) }
+func TestOffsetsAreListedByTimeWithoutAGroup(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, listsOffsets)
+}
 
 func listsOffsets(t *testing.T, addr string) {
 	fill(t, addr, 10, 0) // timestamps 1000 to 1009 ms

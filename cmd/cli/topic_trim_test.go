@@ -36,7 +36,10 @@ func fill(t *testing.T, addr string, n int, partitions ...int) {
 	}
 }
 
-func TestTrimDeletesWhatIsBefore(t *testing.T) { eachBroker(t, trims) }
+func TestTrimDeletesWhatIsBefore(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, trims)
+}
 
 func trims(t *testing.T, addr string) {
 	fill(t, addr, 10, 0, 1)
@@ -97,6 +100,7 @@ func lowAre(t *testing.T, addr, after string, want [2]int64) {
 }
 
 func TestTrimOfACompactedTopicSaysWhy(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	fill(t, addr, 3, 0)
 	if _, errs, code := execute(t, addr, "topic alter t --set cleanup.policy=compact"); code != 0 {

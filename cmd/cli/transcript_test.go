@@ -28,6 +28,7 @@ import (
 //
 // An empty line of output is shown as "|". A line `< text` before a command is a line of its standard input. Commands in a pipe run one after the other.
 func TestTranscripts(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no transcripts", err)
@@ -107,7 +108,14 @@ func (s *session) run(stdin string, args []string) (stdout, stderr string, code 
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, t shell.Terminal, args []string) int {
-	return runCommand((&shell.App{Terminal: t}), ctx, args)
+	a := &shell.App{Terminal: t}
+	code := runCommand(a, ctx, args)
+	if a.Cmd != nil {
+		// Cobra's global table of completions would keep every command tree alive, at over half a megabyte each.
+		root := a.Cmd.Root()
+		root.RemoveCommand(root.Commands()...)
+	}
+	return code
 }
 
 // noon is the time of every transcript.

@@ -36,6 +36,7 @@ func leaves(c *cobra.Command, visit func(*cobra.Command)) {
 // TestEveryCommandHasOneOutputLanguage walks the command tree: whatever prints data takes -o and says its shape with -o help, without
 // a broker.
 func TestEveryCommandHasOneOutputLanguage(t *testing.T) {
+	t.Parallel()
 	seen := 0
 	leaves(rootCommand((&shell.App{})), func(c *cobra.Command) {
 		path := c.CommandPath()

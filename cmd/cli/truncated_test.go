@@ -13,6 +13,7 @@ import (
 
 // An unclean election leaves a group with a commit beyond the end of its leader epoch.
 func TestACommitBeyondTheLogEndIsReportedAndConsumeResumes(t *testing.T) {
+	t.Parallel()
 	addr, two := troupetest.Start(t).Bootstrap()[0], linesFile(t, 2)
 	const reset = "troupe group seek g --topic t:0 --to 2"
 	expect := func(line string, exit int, texts ...string) string {

@@ -58,6 +58,7 @@ func open(t *testing.T, addr, line string) (rows []admin.OpenTransaction, errs s
 }
 
 func TestTransactionThatItsCoordinatorKnowsIsLeftAlone(t *testing.T) {
+	t.Parallel()
 	eachBroker(t, leavesAlone)
 }
 

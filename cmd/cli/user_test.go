@@ -8,6 +8,7 @@ import (
 )
 
 func TestANewPasswordChangesNothingElse(t *testing.T) {
+	t.Parallel()
 	s := &session{addr: troupeAt(t)}
 	for _, line := range []string{
 		"a --mechanism SCRAM-SHA-512 --iterations 8192", "a --replace", "a --replace --mechanism SCRAM-SHA-512", "b --replace",

@@ -14,6 +14,7 @@ import (
 
 // TestWhyAsksTheCluster asks about names of each kind, and of none.
 func TestWhyAsksTheCluster(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	joinGroup(t, addr)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("tx"))

@@ -43,6 +43,7 @@ func TestWhyDoesNotCountOnAReplicaThatIsBeingAdded(t *testing.T) {
 
 // While most of the voters are away nobody is fenced, and the metadata says that all is well.
 func TestWhyTellsOfNodesThatDoNotAnswer(t *testing.T) {
+	t.Parallel()
 	addr := testkit.Address(t)
 	both := []int32{0, 1}
 	placeTopic(clitest.FakeCluster(t, addr, "wall"), []string{addr, testkit.Address(t)},

@@ -33,6 +33,7 @@ func find(root *cobra.Command, path string) *cobra.Command {
 
 // TestOtherToolsWordsNameCommandsThatExist also guards that no word of the table hides a command.
 func TestOtherToolsWordsNameCommandsThatExist(t *testing.T) {
+	t.Parallel()
 	root := rootCommand((&shell.App{}))
 	for _, w := range shell.OtherCommands {
 		under := find(root, w.Under)
@@ -98,6 +99,7 @@ func TestFlagsOfOtherToolsAreTranslated(t *testing.T) {
 // TestMessagesPointTheRightWay is about names and ports that are not there, and about what is said of a change: each once, and in a dry run
 // never that it was made.
 func TestMessagesPointTheRightWay(t *testing.T) {
+	t.Parallel()
 	addr := troupeAt(t)
 	for line, want := range map[string]string{
 		"config describe broker/7":                        "no broker 7\n  try: one of the brokers 1, or",

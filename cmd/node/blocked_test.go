@@ -18,6 +18,7 @@ type hungActor chan struct{}
 func (h hungActor) Receive(*actors.Context, any) { <-h }
 
 func TestANodeWithBlockedWorkersIsUnreadyAndRedirectsClients(t *testing.T) {
+	t.Parallel()
 	n, err := Start(t.Context(), osenv.New(), onPorts(t, t.TempDir(), testkit.Address(t), ""))
 	if err != nil {
 		t.Fatal(err)

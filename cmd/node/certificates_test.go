@@ -34,6 +34,7 @@ import (
 // Clients that others wrote, over all four kinds of listeners: who is known by a certificate is held to the ACLs like who logs in, and records come
 // back as they were, in whatever pieces their files are read.
 func TestClientsComeByTLS(t *testing.T) {
+	t.Parallel()
 	plain, secure, login := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	ca := ssltest.Authority(t, "ca")
 	store := ca.Sign(t, "broker").Keystore(t)
@@ -214,6 +215,7 @@ func TestANodeWithoutACertificateDoesNotStart(t *testing.T) {
 // Nodes that show each other certificates are a cluster, and one that speaks plaintext, or has a certificate of another authority, is none of it. An
 // application made of actors comes the same way, and metrics by https.
 func TestNodesMeetByTLS(t *testing.T) {
+	t.Parallel()
 	ca, foreign := ssltest.Authority(t, "ca"), ssltest.Authority(t, "foreign")
 	trust := ca.Truststore(t)
 	const peer, kafka, metrics = 0, 10, 20

@@ -19,6 +19,7 @@ import (
 
 // TestAClientConsumesInAGroupAndCopiesExactlyOnce drives groups and transactions over a real socket, by a client that others wrote.
 func TestAClientConsumesInAGroupAndCopiesExactlyOnce(t *testing.T) {
+	t.Parallel()
 	web := testkit.Address(t)
 	const records = 300
 	address := testkit.Address(t)

@@ -61,6 +61,7 @@ func TestAnAddressThatCannotBeIsSaid(t *testing.T) {
 
 // Whoever waits for the port of a broker, as a script or a probe of Kubernetes does, would go on at a port that is open for a moment.
 func TestAPortThatIsTriedLetsNobodyIn(t *testing.T) {
+	t.Parallel()
 	port := testkit.Port(t)
 	tried := make(chan error, 1)
 	go func() {

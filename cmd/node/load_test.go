@@ -13,6 +13,7 @@ import (
 )
 
 func TestSingleNodeReportsSizesAndCountsItsDiskOnce(t *testing.T) {
+	t.Parallel()
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

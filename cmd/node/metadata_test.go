@@ -58,6 +58,7 @@ func (c *copies) votes(s *ship) {
 }
 
 func TestNodeRejoinsAfterDamageToItsMetadataLog(t *testing.T) {
+	t.Parallel()
 	for _, suffix := range []string{"", ".log", ".checkpoint", "quorum-state", "leader-epoch-checkpoint"} {
 		for _, fault := range []string{"missing", "empty", "stale", "corrupt"} {
 			for victim := range 2 { // the founder and a node that joined
@@ -94,6 +95,7 @@ func TestNodeRejoinsAfterDamageToItsMetadataLog(t *testing.T) {
 }
 
 func TestNodeRejoinsAfterItsMetadataDiskIsReplaced(t *testing.T) {
+	t.Parallel()
 	for victim := range 2 {
 		c := newCopies(t, "a,b")
 		c.produce(2)
@@ -132,6 +134,7 @@ func TestRejoinedNodeHasANewMemberIDAndLeadsItsOnlyReplicas(t *testing.T) {
 }
 
 func TestSingleNodeWithoutItsMetadataLogRefusesToStart(t *testing.T) {
+	t.Parallel()
 	for _, pattern := range []string{"", "*.log", "*.checkpoint", "quorum-state"} {
 		dir := used(t)
 		if err := os.RemoveAll(only(t, path.Join(dir, cluster.MetadataDir, pattern))); err != nil {

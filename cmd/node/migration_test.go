@@ -59,6 +59,7 @@ func wantMigrationRefused(t *testing.T, c *kgo.Client, want error) {
 }
 
 func TestImportedUserAuthenticatesAndNeedsACLsToMigrate(t *testing.T) {
+	t.Parallel()
 	plain, guarded := testkit.Address(t), testkit.Address(t)
 	ctx := t.Context()
 	n, err := Start(ctx, osenv.New(), Config{Version: "test", Settings: settings(t, []protocol.ConfigEntry{

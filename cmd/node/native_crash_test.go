@@ -62,6 +62,7 @@ func (w *witness) Receive(ctx *actors.Context, msg any) {
 
 // TestAnActorThatFailsLosesNothing: it is given no more than its credit, and what it did not acknowledge goes to the next one.
 func TestAnActorThatFailsLosesNothing(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	const records, credit = 200, 7
@@ -94,6 +95,7 @@ func TestAnActorThatFailsLosesNothing(t *testing.T) {
 
 // TestNativeReadersOfTransactions: under read_committed the records of aborted transactions are not delivered, and committed past.
 func TestNativeReadersOfTransactions(t *testing.T) {
+	t.Parallel()
 	address := testkit.Address(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()

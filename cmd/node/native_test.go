@@ -182,6 +182,7 @@ func nativeConfig(t *testing.T, dir, address string) Config {
 
 // TestNativeAndKafkaMembersShareAGroup: members come, leave, die and come back after the node did, and every record is read once.
 func TestNativeAndKafkaMembersShareAGroup(t *testing.T) {
+	t.Parallel()
 	address := testkit.Address(t)
 	dir := t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)

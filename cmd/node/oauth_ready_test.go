@@ -21,6 +21,7 @@ import (
 )
 
 func TestANodeIsReadyOnceItHasSigningKeys(t *testing.T) {
+	t.Parallel()
 	web, plain := testkit.Address(t), testkit.Address(t)
 	key := jose.JSONWebKey{Key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)).Public()}
 	var up atomic.Bool

@@ -270,6 +270,7 @@ func badListeners(t *testing.T) []refusedStart {
 
 // Whatever the reason for which a node does not start, it says what is there and leaves the directories as they are.
 func TestARefusedStartChangesNothing(t *testing.T) {
+	t.Parallel()
 	for _, c := range slices.Concat(foreignData(t), otherNodesData(t), damagedData(t), badListeners(t)) {
 		t.Run(c.what, func(t *testing.T) {
 			before := picture(t, !c.locked, c.dirs...)
@@ -290,6 +291,7 @@ func TestARefusedStartChangesNothing(t *testing.T) {
 
 // What was refused once starts when the reason is gone, and what was not there still is not: a directory that is given up on purpose.
 func TestRefusalsLeaveAWayOn(t *testing.T) {
+	t.Parallel()
 	second := filepath.Join(t.TempDir(), "second")
 	first := used(t, second)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)

@@ -130,6 +130,7 @@ func (r *rolesNode) expectMembershipOnlyFromV3() {
 }
 
 func TestGroupsAndRolesApplyToEveryKindOfClient(t *testing.T) {
+	t.Parallel()
 	r := startRolesNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

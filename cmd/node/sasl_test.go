@@ -24,6 +24,7 @@ import (
 
 // TestUsersMadeOverPlaintextLogInByTheSaslListener: over real sockets, by a client that others wrote, before and after a restart.
 func TestUsersMadeOverPlaintextLogInByTheSaslListener(t *testing.T) {
+	t.Parallel()
 	plain, guarded := testkit.Address(t), testkit.Address(t)
 	c := Config{Version: "test", Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"},

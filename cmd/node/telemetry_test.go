@@ -18,6 +18,7 @@ import (
 
 // TestClientsTellTheirMetrics subscribes to what a client that others wrote measures, and looks for it in a scrape (KIP-714).
 func TestClientsTellTheirMetrics(t *testing.T) {
+	t.Parallel()
 	address, web := testkit.Address(t), testkit.Address(t)
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
 		protocol.ConfigEntry{Key: "http.listener", Value: web}, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + address})})

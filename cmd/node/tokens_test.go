@@ -20,6 +20,7 @@ import (
 
 // TestWhoHasATokenActsForItsOwner: alice gives a job a token, which is her there until she takes it back; the job gets no other token by it.
 func TestWhoHasATokenActsForItsOwner(t *testing.T) {
+	t.Parallel()
 	plain, guarded := testkit.Address(t), testkit.Address(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()

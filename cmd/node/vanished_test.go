@@ -55,6 +55,7 @@ func acknowledges(ctx context.Context, t *testing.T, n *Node, tp protocol.TopicP
 }
 
 func TestAPartitionWhoseFilesAreDeletedGoesOffline(t *testing.T) {
+	t.Parallel()
 	ctx, n, dir := startOnDisk(t)
 	rows, err := n.CreateTopics(ctx, []protocol.NewTopic{{Name: "t", Partitions: 3, ReplicationFactor: 1}})
 	if err != nil {
@@ -90,6 +91,7 @@ func TestAPartitionWhoseFilesAreDeletedGoesOffline(t *testing.T) {
 }
 
 func TestANodeWhoseOwnFilesAreDeletedFails(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"meta.properties", cluster.MetadataDir} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

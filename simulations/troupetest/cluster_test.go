@@ -15,6 +15,7 @@ import (
 )
 
 func TestOrdersSurviveABroker(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	cluster.CreateTopic("orders", 6)
 	shop := dial(t, cluster, kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("orders"))
@@ -63,6 +64,7 @@ func expect(t *testing.T, c *kgo.Client, orders ...string) {
 
 // TestEveryNodeMayDieAndComeBack: one after the other, in either way, and what was acknowledged is there.
 func TestEveryNodeMayDieAndComeBack(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set("num.partitions", "3"))
 	cluster.CreateTopic("t", 3)
 	c := dial(t, cluster, kgo.DefaultProduceTopic("t"), kgo.ConsumeTopics("t"))
@@ -80,6 +82,7 @@ func TestEveryNodeMayDieAndComeBack(t *testing.T) {
 
 // TestOneNodeKeepsWhatItAcknowledged through a kill, and clusters of one test do not meet.
 func TestOneNodeKeepsWhatItAcknowledged(t *testing.T) {
+	t.Parallel()
 	cluster, other := troupetest.Start(t), troupetest.Start(t)
 	cluster.CreateTopic("t", 1)
 	other.CreateTopic("t", 1)

@@ -43,6 +43,7 @@ func soon(t *testing.T, amiss func() string) {
 
 // A group is coordinated by one node, and its partitions are led by all, some of them without a replica on that one.
 func TestLagIsShownOnceForEveryPartition(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set("http.listener", "127.0.0.1:0"))
 	shop := dial(t, cluster, kgo.DefaultProduceTopic("orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin := kadm.NewClient(shop)
@@ -89,6 +90,7 @@ func TestLagIsShownOnceForEveryPartition(t *testing.T) {
 
 // It stays ready, for it serves what it has: were all nodes taken out of service, nobody could read.
 func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set("http.listener", "127.0.0.1:0"))
 	says := func(want string) {
 		t.Helper()

@@ -13,6 +13,7 @@ import (
 )
 
 func TestExportedRecordsHaveTheFormOfConsume(t *testing.T) {
+	t.Parallel()
 	for _, b := range [][]byte{nil, {}, []byte("text"), {0xff}} {
 		got, errGot := json.Marshal(SetAsideCopy{Topic: "t"}.asJSON(record.Record{
 			Timestamp: 7, Key: b, Value: b, Headers: []record.Header{{Key: string(b), Value: b}},

@@ -16,6 +16,7 @@ func ordersAt(offset int64) admin.OffsetChanges {
 }
 
 func TestTrailingMarkersAreNoLag(t *testing.T) {
+	t.Parallel()
 	ctx, c := withOrders(t)
 	var producers []*kgo.Client
 	for _, id := range []string{"a", "b"} { // records at 10 and 11, markers at 12 and 13
@@ -46,6 +47,7 @@ func TestTrailingMarkersAreNoLag(t *testing.T) {
 }
 
 func TestSeekExactlyAppliesThePlanOrNothing(t *testing.T) {
+	t.Parallel()
 	ctx, c := withOrders(t)
 	must(c.SeekExactly(ctx, "classic", ordersAt(2)))
 	must(c.ShareSeek(ctx, "share", ordersAt(2)))

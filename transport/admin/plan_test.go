@@ -35,6 +35,7 @@ func withOrders(t *testing.T) (context.Context, *admin.Client) {
 }
 
 func TestPlansChangeNothingUntilApplied(t *testing.T) {
+	t.Parallel()
 	ctx, c := withOrders(t)
 	orders := []string{"orders"}
 	target := must(admin.ParseSeekTarget("6", time.Now()))
@@ -62,6 +63,7 @@ func TestPlansChangeNothingUntilApplied(t *testing.T) {
 
 // Kafka reads an empty list as "all topics", and an empty filter matches everything.
 func TestAnEmptySelectionPlansNoDeletion(t *testing.T) {
+	t.Parallel()
 	ctx, c := withOrders(t)
 	must(c.Seek(ctx, must(c.PlanSeek(ctx, "g", admin.SeekTarget{}, []admin.Selection{{Topic: "orders"}}))))
 	if plan, _ := c.PlanTrim(ctx, nil, nil, admin.Bound{Kind: admin.BoundEnd}); len(plan) > 0 {

@@ -28,6 +28,7 @@ func handle(s *Server, request, body string, headers ...string) *httptest.Respon
 }
 
 func TestForeignRequestsAreRefused(t *testing.T) {
+	t.Parallel()
 	config := Config{
 		Hosts: []string{"own.test"}, Pages: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
 		AdmitRemote: func(string, netip.Addr) error { return nil },
@@ -63,6 +64,7 @@ func TestForeignRequestsAreRefused(t *testing.T) {
 }
 
 func TestSessionsEnd(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Set("listeners", "SASL_PLAINTEXT://127.0.0.1:0"),
 		troupetest.Set("sasl.enabled.mechanisms", "SCRAM-SHA-512,PLAIN"),
 		troupetest.Set("sasl.secrets.without.tls", "true"),

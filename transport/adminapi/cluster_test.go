@@ -12,6 +12,7 @@ import (
 )
 
 func TestClusterRoutes(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	cluster.CreateTopic("wide", mapPartitionsMax+2)
 	api := serve(t, cluster)
@@ -37,6 +38,7 @@ func TestClusterRoutes(t *testing.T) {
 }
 
 func TestOfflinePartitionsAreNotHidden(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	c, err := admin.Connect(t.Context(), admin.Config{Brokers: cluster.Bootstrap()})
 	if err != nil {
@@ -79,6 +81,7 @@ func createOnFirstNode(t *testing.T, cluster *troupetest.Cluster, name string) {
 }
 
 func TestLiveTailDoesNotReplayAPartitionThatWasOffline(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	createOnFirstNode(t, cluster, "t")
 	cluster.Leader("t", 0)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestGroupsAndTransactions(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t)
 	cluster.CreateTopic("t", 1)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...), kgo.TransactionalID("x/y"))

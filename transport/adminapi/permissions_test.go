@@ -15,6 +15,7 @@ import (
 )
 
 func TestPermissionsFollowTheACLsOfTheUser(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Set("listeners", "SASL_PLAINTEXT://127.0.0.1:0"),
 		troupetest.Set("sasl.enabled.mechanisms", "PLAIN"), troupetest.Set("sasl.secrets.without.tls", "true"),
 		troupetest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -55,6 +56,7 @@ func TestPermissionsFollowTheACLsOfTheUser(t *testing.T) {
 }
 
 func TestAFailedRegistryRequestSpoilsOneField(t *testing.T) {
+	t.Parallel()
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body := map[string]string{
 			"/subjects/s/versions": `[1]`, "/subjects/s/versions/latest": `{"id":7,"schema":"\"int\""}`,

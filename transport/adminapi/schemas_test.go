@@ -7,6 +7,7 @@ import (
 )
 
 func TestSchemaChangesFollowTheirPlan(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t)
 	url := cluster.SchemaRegistry()
 	api := serve(t, cluster, func(c *Config) { c.Registry.URL = func() string { return url } })

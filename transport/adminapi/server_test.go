@@ -75,6 +75,7 @@ func fetch[T any](a testAPI, request, body string) (out T) {
 }
 
 func TestSessionAndErrors(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t)
 	api := serve(t, cluster, func(c *Config) { c.ReadOnly = true })
 	want := session{ReadOnly: true, Bootstrap: cluster.Bootstrap()[0]}

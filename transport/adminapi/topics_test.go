@@ -10,6 +10,7 @@ import (
 )
 
 func TestTopicRoutes(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t)
 	api := serve(t, cluster)
 	api.want("POST /topics?dry_run=true", `{"name":"a"}`, 200, "would be")

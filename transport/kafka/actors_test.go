@@ -72,6 +72,7 @@ func TestActorListingsNeedDescribe(t *testing.T) {
 }
 
 func TestActorListingsAreBounded(t *testing.T) {
+	t.Parallel()
 	w, q := newWorld(t), tagged.ActorQuery{Limit: 1}
 	var last actors.PID
 	for i := range int32(100_000) {

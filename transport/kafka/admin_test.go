@@ -723,6 +723,7 @@ func TestSettingsOfGroups(t *testing.T) {
 
 // A request that names very many missing topics creates some of them, and the client comes again for the others, as it does for all with Kafka.
 func TestMetadataCreatesSomeTopicsAtOnce(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	var names []string
 	for i := range 250 {

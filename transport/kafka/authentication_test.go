@@ -500,6 +500,7 @@ func (p *prober) send(version int16, req kmsg.Request) kmsg.Response {
 
 // A client may wait as long as a connection may be idle, before each of its messages.
 func TestALoginThatWasBegunEndsWithItsCredential(t *testing.T) {
+	t.Parallel()
 	const scram256 = "SCRAM-SHA-256"
 	tokens := &sasl.Tokens{Secret: protocol.Secret("of all nodes")}
 	byPassword := saslClient(scram256, "alice", "secret")
@@ -562,6 +563,7 @@ func (c *client) loginSlowly(by kgosasl.Mechanism, meanwhile func(*world)) *kmsg
 
 // Else a client whose session has ended keeps its connection from being idle for good.
 func TestQuestionsDuringAReauthenticationAreCounted(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.user("alice", "secret")
 	c := w.guarded(renewing(10 * time.Second))

@@ -468,6 +468,7 @@ func (w *world) trail() *[]audit.Entry {
 
 // Of an entry beyond audit.LineMax not even the client is written, and a few of them take the room of all that wait.
 func TestEmptyNamesMakeNoLargeEntry(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.settings.Rights = &acl.Policy{}
 	trail := w.trail()

@@ -13,6 +13,7 @@ import (
 )
 
 func TestABusyPartitionRejectsNoBatch(t *testing.T) {
+	t.Parallel()
 	const connections = actors.MailboxMessages/pipelineRequestsMax + 1
 	for name, load := range map[string]struct {
 		connections, requests, bytes int

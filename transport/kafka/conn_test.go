@@ -119,6 +119,7 @@ func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // A real client produces and consumes over a socket: pipelining, fetch sessions, sendfile.
 func TestFranzGoProducesAndConsumes(t *testing.T) {
+	t.Parallel()
 	for name, config := range map[string]ListenerConfig{"plaintext": {}, "tls": {TLS: certificate(t)}} {
 		t.Run(name, func(t *testing.T) {
 			w := newLiveWorld(t, quiet())
@@ -278,6 +279,7 @@ func TestUnfinishedRequestEndsTheConnection(t *testing.T) {
 
 // A client that asks and does not read is let go, and its answers with it.
 func TestClientThatDoesNotReadIsLetGo(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.topic("events", 1)
 	l := listen(t, w, ListenerConfig{SendTime: 50 * time.Millisecond, SendBuffer: 4096})
@@ -402,6 +404,7 @@ func TestCloseAnswersWhatIsUnderWay(t *testing.T) {
 
 // Requests in one write, replies in order; large and small; partial frames.
 func TestPipelinedRequestsOverASocket(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.topic("events", 2, func(c *protocol.LogConfig) { c.MaxMessageBytes, c.SegmentBytes = 16<<20, 1<<30 })
 	l := listen(t, w, ListenerConfig{})
@@ -480,6 +483,7 @@ func TestProtectedListenersServeTheirMachine(t *testing.T) {
 
 // A connection with a full pipeline is not read from, so nobody sees its client go, and a fetch may wait for weeks.
 func TestIdleConnectionEndsWhileItIsNotReadFrom(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.topic("events", 1)
 	nc := dial(t, listen(t, w, ListenerConfig{IdleMax: 200 * time.Millisecond}))

@@ -26,6 +26,7 @@ func say(t testing.TB, nc net.Conn, frame []byte) {
 
 // Every way to end a connection counts once, under its own reason: what was accepted is what is open and what ended.
 func TestEveryEndHasItsReason(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		want   api.End
 		config ListenerConfig

@@ -266,6 +266,7 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 
 // An answer ends with a whole batch, and with its segment. What that leaves out is there all the same, and no waiting would bring it in.
 func TestFetchDoesNotWaitForMinBytesThatAreThere(t *testing.T) {
+	t.Parallel()
 	one := int32(len(batch(1)))
 	for name, tc := range map[string]struct {
 		rolls       bool // a segment for every batch
@@ -616,6 +617,7 @@ func strangeFetch(topic string, n int, id, epoch int32) *kmsg.FetchRequest {
 
 // A few bytes in a session are answered with a row for every partition that has an error. Who does not read these is not read from.
 func TestAnswersOfAFetchSessionCountInThePipeline(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	c := w.connect()
 	id := ask[*kmsg.FetchResponse](c, 12, strangeFetch("none", 1000, 0, 0)).SessionID

@@ -536,6 +536,7 @@ func (d *busyDirectory) EnsureTransaction(_ string, _ time.Duration, done func(p
 
 // Whoever describes all groups of a cluster asks for the coordinators of all of them in one request.
 func TestFindCoordinatorOfVeryManyKeys(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	d := &busyDirectory{}
 	w.server.Coordinators = d

@@ -24,6 +24,7 @@ func (deaf) Read([]byte) (int, error) { return 0, io.EOF }
 
 // What a stranger can send to a TLS port costs a bounded time and a bounded memory, and is explained where it is a mistake.
 func TestHandshakesAreBounded(t *testing.T) {
+	t.Parallel()
 	hello := "\x16\x03\x01\x40\x00" // a record of 16 KiB
 	for _, row := range []struct {
 		what   string

@@ -49,6 +49,7 @@ func flood(t *testing.T, l *Listener, req *kmsg.ProduceRequest, connections, n i
 }
 
 func TestAHungPartitionLeavesMemoryForTheOthers(t *testing.T) {
+	t.Parallel()
 	w, l, _, _ := hungWorld(t)
 	value := strings.Repeat("v", 900<<10)
 	req := produceRequest(1, "hung", batch(1, value))
@@ -77,6 +78,7 @@ func TestAHungPartitionLeavesMemoryForTheOthers(t *testing.T) {
 }
 
 func TestProducersWaitForAPartitionThatPauses(t *testing.T) {
+	t.Parallel()
 	for name, load := range map[string]struct {
 		acks                         int16
 		connections, requests, bytes int
@@ -118,6 +120,7 @@ func TestARequestWithoutAcksDoesNotTimeOut(t *testing.T) {
 }
 
 func TestAStalledPartitionRejectsBatchesWithoutAcksOnlyForMemory(t *testing.T) {
+	t.Parallel()
 	w, l, hung, _ := hungWorld(t)
 	hung.handle.Backlog.Add(actors.MailboxBytes)
 	hung.handle.Backlog.Stalled(w.server.Clock.Mono() - time.Hour)

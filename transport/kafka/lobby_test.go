@@ -83,6 +83,7 @@ func TestStrangersCannotUseUpConnections(t *testing.T) {
 }
 
 func TestLoginHasADeadline(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	l := listen(t, w, ListenerConfig{Authentication: scramOnly(), LoginTime: 200 * time.Millisecond})
 	var nc net.Conn
@@ -101,6 +102,7 @@ func TestLoginHasADeadline(t *testing.T) {
 
 // A byte now and then does not give a frame more time.
 func TestAFrameHasOneDeadline(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	l := listen(t, w, ListenerConfig{FrameTime: 300 * time.Millisecond})
 	nc := dial(t, l)

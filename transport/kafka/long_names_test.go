@@ -34,6 +34,7 @@ func (w *world) eachRequestNamed(text string, yield func(api string, req kmsg.Re
 
 // Messages of errors quote names, and would be longer than a string can be.
 func TestTheLongestNamesAreAnswered(t *testing.T) {
+	t.Parallel()
 	for _, rights := range []*acl.Policy{nil, {}} {
 		newWorld(t).eachRequestNamed(longest, func(api string, req kmsg.Request) {
 			w := newWorld(t)

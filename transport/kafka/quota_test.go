@@ -116,6 +116,7 @@ func (w *world) pace(clients []*client, next func(*client) int) float64 {
 func within(got, want float64) bool { return got > 0.8*want && got < 1.2*want }
 
 func TestProducersAreHeldToTheirQuota(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.finaliseQuotas()
 	w.topic("events", 1)
@@ -289,6 +290,7 @@ func TestNobodyWaitsForANodeThatStops(t *testing.T) {
 
 // Source: ConnectionQuotas.updateListenerMetrics.
 func TestWhoIsTurnedAwayTakesNoTurnOfOthers(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.apply(&image.QuotaChanged{Entity: protocol.QuotaEntity{Address: protocol.QuotaName{Scope: protocol.QuotaDefault}}, Key: protocol.QuotaConnections, Value: 1e-9})
 	a := NewAdmission(func() Limits { return Limits{Connections: 10, PerAddress: 10, CreationRate: 1} })
@@ -302,6 +304,7 @@ func TestWhoIsTurnedAwayTakesNoTurnOfOthers(t *testing.T) {
 
 // Source: KIP-612, ConnectionQuotasTest.
 func TestConnectionsOfAnAddressAreHeldToItsQuota(t *testing.T) {
+	t.Parallel()
 	world := func(named float64) (*world, *Listener) {
 		w := newLiveWorld(t, quiet())
 		all, one := protocol.QuotaName{Scope: protocol.QuotaDefault}, protocol.QuotaName{Scope: protocol.QuotaNamed, Name: "127.0.0.1"}

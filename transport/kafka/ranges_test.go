@@ -13,6 +13,7 @@ import (
 
 // A fetch of many partitions has little of each, and its client need not read.
 func TestManySmallRangesAreNotHeldAtOnce(t *testing.T) {
+	t.Parallel()
 	file := make([]byte, 100<<10)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(file)
 	var o wire.Out

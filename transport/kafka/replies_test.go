@@ -16,6 +16,7 @@ import (
 
 // Clients that ask for much and do not read hold no more than there is room for, and go when others wait.
 func TestClientsThatDoNotReadGoWhenOthersWait(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.topic("wide", 2000)
 	replies := NewReplies(512 << 10)
@@ -87,6 +88,7 @@ func TestTurnsGoRoundByAddress(t *testing.T) {
 
 // Who asks for the few partitions it uses does not wait behind those who ask for everything.
 func TestSmallAnswersNeedNoTurn(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.topic("events", 4)
 	w.topic("wide", 2000)
@@ -123,6 +125,7 @@ func TestSmallAnswersNeedNoTurn(t *testing.T) {
 
 // An answer that is taken slowly arrives whole, and gives back what it held.
 func TestLargeAnswersGiveBackWhatTheyHeld(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.topic("wide", 2000)
 	replies := NewReplies(0)

@@ -93,6 +93,7 @@ func rightOf(e audit.Entry) (what protocol.ACLOperation, of protocol.ACLResource
 
 // A client is given what it was refused, and asks again, until nothing is refused: so no request wants less than it should, nor anything else.
 func TestEveryRequestWantsKafkasRights(t *testing.T) {
+	t.Parallel()
 	for key := range int16(100) {
 		w := newWorld(t)
 		w.topic("secret", 1)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestASenderThatRestsAnswersAgainAndEndsWithItsListener(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newLiveWorld(t, quiet()), ListenerConfig{})
 	rests := func() (yes bool) {
 		l.mu.Lock()

@@ -117,6 +117,7 @@ func (n manyRows) Receive(ctx *actors.Context, msg any) {
 
 // A request of some bytes is answered for all partitions of its session, and later than the next is read.
 func TestAnswersToShareFetchesThatWaitAreBounded(t *testing.T) {
+	t.Parallel()
 	const rows, rowBytes = 10_000, 100 // at least
 	w := newWorld(t)
 	w.topic("events", 1)

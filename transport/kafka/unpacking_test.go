@@ -67,6 +67,7 @@ func bomb(t testing.TB) []byte {
 // A client that hangs up while its batches are unpacked, or wait for that, is worked for no longer, with and without TLS; meanwhile others
 // are served.
 func TestUnpackingEndsWithItsClient(t *testing.T) {
+	t.Parallel()
 	w := newLiveWorld(t, quiet())
 	w.topic("bombs", 1)
 	youngest := kmsg.NewPtrListOffsetsRequest()
@@ -123,6 +124,7 @@ func connected(t *testing.T, l *Listener, config ListenerConfig) net.Conn {
 
 // A batch that unpacks to very much is taken and found as any other, only later.
 func TestWhatIsPaidForIsServed(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic("bombs", 1)
 	c := w.connect()

@@ -52,6 +52,7 @@ func refused(t *testing.T, cluster *troupetest.Cluster, secret, words string) {
 
 // The nodes come from the same address, and find each other all the same.
 func TestApplicationsAreHeldToTheBoundsOfConnections(t *testing.T) {
+	t.Parallel()
 	for key, value := range map[string]string{"max.connections": "0", "max.connections.per.ip": "1", "max.connection.creation.rate": "1"} {
 		t.Run(key, func(t *testing.T) {
 			t.Parallel()
@@ -75,6 +76,7 @@ func TestApplicationsAreHeldToTheBoundsOfConnections(t *testing.T) {
 
 // There is room for one application, and for one of its batches at a time.
 func TestAnApplicationThatGoesLeavesItsRoom(t *testing.T) {
+	t.Parallel()
 	a := newApplication(t, troupetest.Set("max.connections.per.ip", "2"), troupetest.Set("queued.max.request.bytes", "100000"))
 	for range 3 {
 		for range 2 {

@@ -105,6 +105,7 @@ func produce(ctx context.Context, t *testing.T, sys *actors.System, producer act
 
 // TestActorsOfAnotherProcessGoOnWhateverNodeDies: each node in turn, so the leader, the coordinator and the one that tells of them among them.
 func TestActorsOfAnotherProcessGoOnWhateverNodeDies(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	cluster.CreateTopic("t", 6)
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
@@ -139,6 +140,7 @@ func TestActorsOfAnotherProcessGoOnWhateverNodeDies(t *testing.T) {
 
 // TestACloseLeavesTheGroup: a consumer that nobody stopped hands its partitions over all the same, long before its session is over.
 func TestACloseLeavesTheGroup(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Set("group.consumer.session.timeout.ms", "60000"))
 	cluster.CreateTopic("t", 3)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
@@ -157,6 +159,7 @@ func TestACloseLeavesTheGroup(t *testing.T) {
 
 // TestAConsumerReadsInItsRack: from a follower there as long as it is in sync, and then from the leader.
 func TestAConsumerReadsInItsRack(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Racks("1", "2", "3"), troupetest.Set("replica.selector.class", config.RackAwareSelector))
 	cluster.CreateTopic("t", 1)
 	leader := cluster.Leader("t", 0)
@@ -196,6 +199,7 @@ func TestAConsumerReadsInItsRack(t *testing.T) {
 
 // TestActorsInANodeReachTheOthers: a node's own routes lead to partitions that others lead.
 func TestActorsInANodeReachTheOthers(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	cluster.CreateTopic("t", 6)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
@@ -209,6 +213,7 @@ func TestActorsInANodeReachTheOthers(t *testing.T) {
 }
 
 func TestWithoutTheSecretThereIsNoClient(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Set("peer.secret", "nodes"), troupetest.Set("peer.client.secret", "right"))
 	for _, secret := range []string{"wrong", "nodes"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)

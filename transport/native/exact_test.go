@@ -36,6 +36,7 @@ func copying(ctx context.Context, t *testing.T, cluster *troupetest.Cluster) *na
 
 // TestACopyIsExactWhoeverIsKilled: each node in turn, with what it leads and coordinates, and the copier at the same time.
 func TestACopyIsExactWhoeverIsKilled(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3),
 		troupetest.Set("group.consumer.min.session.timeout.ms", "3000"), troupetest.Set("group.consumer.session.timeout.ms", "3000"),
 		troupetest.Set("group.consumer.min.heartbeat.interval.ms", "500"), troupetest.Set("group.consumer.heartbeat.interval.ms", "500"))
@@ -81,6 +82,7 @@ func TestACopyIsExactWhoeverIsKilled(t *testing.T) {
 
 // TestTheNewerProducerCounts: whoever has the same TransactionalID and came before is told, and writes nothing any more.
 func TestTheNewerProducerCounts(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t)
 	cluster.CreateTopic("t", 1)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

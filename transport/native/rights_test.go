@@ -17,6 +17,7 @@ import (
 
 // What Kafka's clients may not do without a right, applications may not do either. The partitions are on two nodes, of which only one is asked.
 func TestApplicationsNeedRights(t *testing.T) {
+	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(2), troupetest.Set("super.users", "User:ANONYMOUS"),
 		troupetest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	cluster.CreateTopic("t", 4)
@@ -85,6 +86,7 @@ func TestApplicationsNeedRights(t *testing.T) {
 
 // Each node coordinates one of the groups, and one node is asked about both.
 func TestAnExpressionFindsWhatApplicationsMaySeeOnWhateverNode(t *testing.T) {
+	t.Parallel()
 	a := newApplication(t, troupetest.Nodes(2), troupetest.Set("offsets.topic.num.partitions", "2"),
 		troupetest.Set("super.users", "User:ANONYMOUS"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
 	a.cluster.CreateTopic("secret", 1)

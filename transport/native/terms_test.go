@@ -98,6 +98,7 @@ func (a *application) why() (out string) {
 
 // What is used is not forgotten during the test, and one batch is more than a quota gives in that time.
 func TestApplicationsAreHeldToTheirQuotas(t *testing.T) {
+	t.Parallel()
 	a := newApplication(t, troupetest.Set("quota.window.size.seconds", "600"))
 	produce := func() protocol.Code { return a.produce(a.client.System(), a.client.Routes()) }
 	a.quota(kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Value: 1})

@@ -71,6 +71,7 @@ func (w *world) letters(partition int32, source, copied string) {
 
 // TestASourceThatLostItsEndAndGrewAgainIsFound: up to where the copy ends, and beyond.
 func TestASourceThatLostItsEndAndGrewAgainIsFound(t *testing.T) {
+	t.Parallel()
 	w, task := exactWorld(t, 3)
 	w.letters(0, "abcd", "abc")
 	w.letters(1, "axy", "abc")
@@ -98,6 +99,7 @@ func TestAnElectionBetweenTwoFetchesIsNoticed(t *testing.T) {
 }
 
 func TestWhatRetentionTookBeforeItWasCopiedIsRemembered(t *testing.T) {
+	t.Parallel()
 	w, task := exactWorld(t, 2)
 	w.letters(0, "abcdef", "ab")
 	w.letters(1, "abc", "") // the mirror began behind what is deleted

@@ -224,6 +224,7 @@ func (w *world) at(group, topic string) int64 {
 }
 
 func TestRecordsArriveAsTheyAre(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic(w.a, "orders", 3)
 	w.write("orders", 1, 0, 300)
@@ -244,6 +245,7 @@ func TestRecordsArriveAsTheyAre(t *testing.T) {
 }
 
 func TestGroupsGoOnAtTheTarget(t *testing.T) {
+	t.Parallel()
 	for _, location := range []string{"source", "target"} {
 		t.Run("offset syncs at the "+location, func(t *testing.T) {
 			w := newWorld(t)
@@ -277,6 +279,7 @@ func TestGroupsGoOnAtTheTarget(t *testing.T) {
 
 // TestACheckpointOfACopyThatWasMadeAnewIsNotCarried: offset 10 of the source was at 10 in the old copy, and is the first of the new one.
 func TestACheckpointOfACopyThatWasMadeAnewIsNotCarried(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic(w.a, "orders", 1)
 	w.write("orders", 0, 0, 30)
@@ -303,6 +306,7 @@ func TestACheckpointOfACopyThatWasMadeAnewIsNotCarried(t *testing.T) {
 }
 
 func TestHeartbeatsAreWritten(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.config["emit.heartbeats.interval.seconds"] = "0"
 	w.run("MirrorHeartbeat")
@@ -330,6 +334,7 @@ func TestAMirrorNeedsNoRightToCreateItsTopicsIfTheyAreThere(t *testing.T) {
 }
 
 func TestATopicMadeAnewIsCopiedFromItsStart(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic(w.a, "orders", 1)
 	w.write("orders", 0, 0, 10)
@@ -346,6 +351,7 @@ func TestATopicMadeAnewIsCopiedFromItsStart(t *testing.T) {
 }
 
 func TestWhatRetentionTookIsSaidAndKept(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic(w.a, "orders", 1)
 	w.write("orders", 0, 0, 10)
@@ -375,6 +381,7 @@ func TestWhatRetentionTookIsSaidAndKept(t *testing.T) {
 }
 
 func TestTopicsGrowAndNewOnesAreFound(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic(w.a, "orders", 1)
 	w.run("MirrorSource")
@@ -409,6 +416,7 @@ func TestACopyBeginsWhereItsTopicDoes(t *testing.T) {
 }
 
 func TestATopicThatCouldNotBeMadeAtOnceGetsItsTasks(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic(w.a, "orders", 1)
 	w.fakes["target"].ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) { // once

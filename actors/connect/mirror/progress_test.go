@@ -37,6 +37,7 @@ func (w *world) progress(more ...kgo.Opt) *Progress {
 }
 
 func TestProgressSaysWhatIsMissing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.topic(w.a, "orders", 2)
 	w.topic(w.a, "heartbeats", 1) // is copied, and never done
@@ -70,6 +71,7 @@ func TestProgressSaysWhatIsMissing(t *testing.T) {
 }
 
 func TestProgressOfASourceThatIsGone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.config["offset-syncs.topic.location"] = "target"
 	w.topic(w.a, "orders", 1)

@@ -83,6 +83,7 @@ func TestFormatsAreThoseOfMirrorMaker(t *testing.T) {
 // TestTranslationNeverSkips mirrors at random: records are left out, written twice after a crash, and the topic at the target is made anew. Wherever a group is,
 // what it has not read at the source lies at or behind where it would go on.
 func TestTranslationNeverSkips(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		copies := map[int64]int64{} // offsets of the source to the last that each has at the target

@@ -72,6 +72,7 @@ func (w *world) setting(topic, key string) string {
 }
 
 func TestOnlyEmptyAndInheritedTopicsAreAdopted(t *testing.T) {
+	t.Parallel()
 	for compatible, want := range map[string]string{
 		"false": "empty offset sync", "true": "empty offset sync unrelated",
 	} {
@@ -114,6 +115,7 @@ func TestOnlyEmptyAndInheritedTopicsAreAdopted(t *testing.T) {
 }
 
 func TestOppositeMirrorsThatStartAtOnceDoNotBothCopy(t *testing.T) {
+	t.Parallel()
 	for _, compatible := range []string{"true", "false"} {
 		w := flagWorld(t)
 		w.config[mirrorMakerRules] = compatible
@@ -169,6 +171,7 @@ func TestAMirrorKnowsItsSourceByClusterID(t *testing.T) {
 }
 
 func TestGroupsFollowRewindsAndDeletionsUnlessInUse(t *testing.T) {
+	t.Parallel()
 	w := flagWorld(t)
 	w.topic(w.a, "orders", 1)
 	w.write("orders", 0, 0, 10)
@@ -221,6 +224,7 @@ func TestAMisspelledTaskCountIsReported(t *testing.T) {
 }
 
 func TestSettingsRestoreAdoptionAndForwardOnlyOffsets(t *testing.T) {
+	t.Parallel()
 	w := flagWorld(t)
 	w.config[adoptExisting], w.config[forwardOnly] = "true", "true"
 	w.topic(w.a, "orders", 2)

@@ -39,6 +39,7 @@ func writeOnce(t *testing.T, s Spec, texts []string) {
 
 // TestRecordsThatFitTheirTopicOneByOneAreWritten, also one that does so only when it is compressed.
 func TestRecordsThatFitTheirTopicOneByOneAreWritten(t *testing.T) {
+	t.Parallel()
 	var texts []string
 	for i := range 200 {
 		texts = append(texts, string(random(i*7)))
@@ -100,5 +101,6 @@ func TestADeadLetterBeyondTheBufferIsNotTakenForWritten(t *testing.T) {
 }
 
 func TestARecordMayBeAsLargeAsKafkasProducerTakesIt(t *testing.T) {
+	t.Parallel()
 	writeOnce(t, spec(t, fake(t, "out")), []string{string(random(1<<20 - 100))})
 }

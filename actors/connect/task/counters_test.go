@@ -47,6 +47,7 @@ func TestASourceIsBehindByWhatItReportsUntilNothingIsLeft(t *testing.T) {
 }
 
 func TestASinkThatIsRefusedIsBehindAndSaysWhy(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "in")
 	hourAgo := time.Now().Add(-time.Hour)
 	raw(t, client, &kgo.Record{Topic: "in", Value: []byte("unreadable"), Timestamp: hourAgo}, &kgo.Record{Topic: "in", Value: []byte("x"), Timestamp: hourAgo})

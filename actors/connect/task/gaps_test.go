@@ -56,6 +56,7 @@ func runUntil(t *testing.T, s Spec, done func() bool) {
 }
 
 func TestSinkReportsDeletedRecords(t *testing.T) {
+	t.Parallel()
 	for _, own := range []bool{false, true} {
 		client, to := fake(t, "in"), newTable()
 		to.own = own

@@ -38,6 +38,7 @@ func (s *spoiled) Refused(r connect.Record, _ error) connect.SourceOffset {
 }
 
 func TestARefusedRecordStopsOnlyItsPartitionAndNothingOvertakesIt(t *testing.T) {
+	t.Parallel()
 	for _, once := range []string{"enabled", "disabled"} {
 		for _, bad := range []string{"unwritable", strings.Repeat("x", 5000)} {
 			s := spec(t, fake(t, "out"), "producer.override.max.request.size", "1000")

@@ -94,6 +94,7 @@ func records(t *testing.T, client []kgo.Opt, topic string, count int) (out []*kg
 
 // TestAConnectorsOwnTopicComesBeforeTheWorkers also when an offset was forgotten. Source: KIP-618, offsets.storage.topic.
 func TestAConnectorsOwnTopicComesBeforeTheWorkers(t *testing.T) {
+	t.Parallel()
 	client := fake(t)
 	s := spec(t, client)
 	s.Plugin = connect.Plugin{Source: func() connect.Source { return nil }}
@@ -251,6 +252,7 @@ func TestWhoReadsOffsetsHasWhatWasWrittenBefore(t *testing.T) {
 
 // TestOffsetsAreReadWhereCompactionHasTakenTheLastRecord since nothing comes then that stands right before the end.
 func TestOffsetsAreReadWhereCompactionHasTakenTheLastRecord(t *testing.T) {
+	t.Parallel()
 	kafka, client := cluster(t)
 	s := spec(t, client)
 	s.Offsets.silence = 2 * fetchWait // the first fetch may be for the empty partition alone
@@ -306,6 +308,7 @@ func TestOffsetsAreNotReadFromAStartThatNobodyKnows(t *testing.T) {
 }
 
 func TestOffsetsAreWaitedForHoweverSlowTheBroker(t *testing.T) {
+	t.Parallel()
 	kafka, client := cluster(t)
 	s := spec(t, client)
 	s.Offsets.silence = 5 * time.Millisecond
@@ -321,6 +324,7 @@ func TestOffsetsAreWaitedForHoweverSlowTheBroker(t *testing.T) {
 }
 
 func TestOffsetsAreInTheClusterThatAConnectorIsSentTo(t *testing.T) {
+	t.Parallel()
 	other, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.AllowAutoTopicCreation(), kfake.SeedTopics(1, "out"))
 	if err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ func (s forgetful) Flush(ctx context.Context) (map[connect.Partition]int64, erro
 }
 
 func TestRecordsThatASinkLostAreDeliveredAgain(t *testing.T) {
+	t.Parallel()
 	client, to := fake(t, "in"), forgetful{newTable(), new(int)}
 	fill(t, client, "in", 0, 30)
 	s := spec(t, client, "topics", "in", "consumer.override.max.poll.records", "10")

@@ -150,6 +150,7 @@ func fill(t *testing.T, client []kgo.Opt, topic string, from, to int) {
 
 // TestSinkHasEachRecordOnceThroughFailures fails at every k-th put, and starts again.
 func TestSinkHasEachRecordOnceThroughFailures(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "in")
 	fill(t, client, "in", 0, 300)
 	to := newTable()
@@ -217,6 +218,7 @@ func TestATaskTakesOverFromItsFormerSelf(t *testing.T) {
 }
 
 func TestSinksShareWithoutLoss(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "in")
 	to := []*table{newTable(), newTable()}
 	stops := make([]func() error, 2)
@@ -349,6 +351,7 @@ func TestOffsetsWaitForTheDeadLetterQueue(t *testing.T) {
 }
 
 func TestAPausedTaskStaysInItsGroup(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "in")
 	to := newTable()
 	s := spec(t, client, "topics", "in")
@@ -378,6 +381,7 @@ func TestAPausedTaskStaysInItsGroup(t *testing.T) {
 
 // TestRecordsOfPartitionsThatGoAreNotPutAgain has one task fail for as long as it takes another one to join and get a share.
 func TestRecordsOfPartitionsThatGoAreNotPutAgain(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "in")
 	fill(t, client, "in", 0, 5)
 	stuck, other := newTable(), newTable()
@@ -410,6 +414,7 @@ func TestRecordsOfPartitionsThatGoAreNotPutAgain(t *testing.T) {
 
 // TestOffsetsDoNotPassRecordsOfAPartitionThatWentAndCameBack while they were in hand: they are read again, and until they are put they do not count.
 func TestOffsetsDoNotPassRecordsOfAPartitionThatWentAndCameBack(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "in")
 	fill(t, client, "in", 0, 5)
 	to, other := newTable(), newTable()
@@ -512,6 +517,7 @@ func TestNoOffsetIsCommittedThatASinkHasNotNamed(t *testing.T) {
 
 // TestASinkWaitsForItsTopic that is not there yet.
 func TestASinkWaitsForItsTopic(t *testing.T) {
+	t.Parallel()
 	client := fake(t)
 	to := newTable()
 	s := spec(t, client, "topics", "in")
@@ -535,6 +541,7 @@ func TestASinkWaitsForItsTopic(t *testing.T) {
 
 // TestASinkThatLostItsPlaceBeginsAtTheEarliestOffset: what the partition has now may be other records, with any timestamps.
 func TestASinkThatLostItsPlaceBeginsAtTheEarliestOffset(t *testing.T) {
+	t.Parallel()
 	for override, want := range map[string]kgo.Offset{"": kgo.NewOffset().AtStart(), "latest": kgo.NewOffset().AtEnd()} {
 		w := &sink{Spec: spec(t, fake(t, "in"), "topics", "in").filled()}
 		if override != "" {
@@ -582,6 +589,7 @@ func TestASinkThatItsGroupRefusesFails(t *testing.T) {
 
 // TestASinkWithItsOwnOffsetsDoesNotPassADeadLetterThatIsNotWritten: it would never be given that record again.
 func TestASinkWithItsOwnOffsetsDoesNotPassADeadLetterThatIsNotWritten(t *testing.T) {
+	t.Parallel()
 	for _, value := range []string{"unreadable", "blamed", "reported"} {
 		client := fake(t, "in")
 		raw(t, client, &kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte(value), Headers: []kgo.RecordHeader{{Key: "large", Value: make([]byte, 4000)}}},
@@ -610,6 +618,7 @@ func TestASinkWithItsOwnOffsetsDoesNotPassADeadLetterThatIsNotWritten(t *testing
 }
 
 func TestSettingsOfTheProducerOfASinkAreForItsDeadLettersAlone(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "in")
 	other, elsewhere := cluster(t, "dead")
 	fill(t, client, "in", 0, 1)
@@ -635,6 +644,7 @@ func TestSettingsOfTheProducerOfASinkAreForItsDeadLettersAlone(t *testing.T) {
 
 // TestASinkWaitsForRoomForDeadLetters instead of keeping them all in memory, and can be stopped meanwhile.
 func TestASinkWaitsForRoomForDeadLetters(t *testing.T) {
+	t.Parallel()
 	brokers, client := cluster(t, "in", "dead")
 	cl, err := kgo.NewClient(client...)
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 )
 
 func TestSourceGoesOnWhereItsOffsetsAre(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "out")
 	s := spec(t, client)
 	for end := 100; end <= 300; end += 100 {
@@ -80,6 +81,7 @@ func live(t *testing.T, s Spec, end int) {
 }
 
 func TestExactlyOnceThroughKills(t *testing.T) {
+	t.Parallel()
 	for _, boundary := range []string{"poll", "interval"} {
 		t.Run(boundary, func(t *testing.T) {
 			const end = 400
@@ -97,6 +99,7 @@ func TestExactlyOnceThroughKills(t *testing.T) {
 }
 
 func TestAtLeastOnceThroughKills(t *testing.T) {
+	t.Parallel()
 	const end = 1500
 	s := spec(t, fake(t, "out"))
 	client := s.Client
@@ -203,6 +206,7 @@ func TestAPartOfAPollIsNotCommitted(t *testing.T) {
 
 // TestOffsetsDoNotPassARecordThatTheBrokersRefuse unless that is tolerated, and then only that record is missing: brokers refuse whole batches.
 func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
+	t.Parallel()
 	for tolerance, want := range map[string]string{"none": "[0 1 2]", "all": "[0 1 2 4 5]"} {
 		s := spec(t, fake(t), "errors.tolerance", tolerance, "topic.creation.default.partitions", "1", "topic.creation.default.max.message.bytes", "2000",
 			"producer.override.linger.ms", "300") // so that all are in one batch, unless the limit of the topic is heeded
@@ -288,6 +292,7 @@ func TestARecordWithoutATopicIsNotWritten(t *testing.T) {
 
 // TestARefusedBatchIsNotOvertaken by what is read while its records are written again.
 func TestARefusedBatchIsNotOvertaken(t *testing.T) {
+	t.Parallel()
 	const batch = 300
 	s := spec(t, fake(t), "errors.tolerance", "all", "topic.creation.default.partitions", "2", "topic.creation.default.max.message.bytes", "2000")
 	want := sequence(batch + 2)
@@ -325,6 +330,7 @@ func random(n int) (text []byte) {
 
 // TestASourceWaitsForTheBrokers instead of keeping in memory whatever there is to read.
 func TestASourceWaitsForTheBrokers(t *testing.T) {
+	t.Parallel()
 	s := spec(t, fake(t, "out"), "producer.override.buffer.memory", "1000000")
 	link, polls := &network{}, atomic.Int64{}
 	s.Client = append(s.Client[:len(s.Client):len(s.Client)], kgo.Dialer(link.dial), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
@@ -359,6 +365,7 @@ func (*frail) Committed(context.Context, []connect.SourceOffset) error { panic("
 
 // TestASourceThatPanicsAtACommitIsNobodyElsesTrouble: its task fails, and the worker goes on.
 func TestASourceThatPanicsAtACommitIsNobodyElsesTrouble(t *testing.T) {
+	t.Parallel()
 	client := fake(t, "out")
 	for _, once := range []string{"enabled", "disabled"} {
 		s := spec(t, client)
@@ -415,6 +422,7 @@ func (w witness) Written([]connect.Record) { w.written() }
 
 // TestAPartOfAPollIsNotCommittedWhenACommitIsDue has the interval end during a poll, which fails while the goroutine that commits is busy.
 func TestAPartOfAPollIsNotCommittedWhenACommitIsDue(t *testing.T) {
+	t.Parallel()
 	s := spec(t, fake(t, "out"), "transaction.boundary", "interval", "transaction.boundary.interval.ms", "1", "transforms", "slow", "transforms.slow.type", "slow")
 	with(s.Worker, "exactly.once.source.support", "enabled")
 	busy := make(chan struct{})

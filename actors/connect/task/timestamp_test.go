@@ -29,6 +29,7 @@ func TestSourceFailsInsteadOfAlteringATimestamp(t *testing.T) {
 }
 
 func TestSinkAndDeadLettersKeepATimestampInNanoseconds(t *testing.T) {
+	t.Parallel()
 	const nanos = 1700000000123456789
 	client, batch, to := fake(t, "in"), record.NewBuilder(record.Options{}), newTable()
 	batch.Append(nanos, nil, []byte("unreadable"), nil)

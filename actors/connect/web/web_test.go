@@ -85,6 +85,7 @@ func TestARecordThatAServerRefusesIsFoundInABatch(t *testing.T) {
 }
 
 func TestServersThatAreBusyAreAskedAgain(t *testing.T) {
+	t.Parallel()
 	tries, first := 0, time.Time{}
 	s := serve(t, func(w http.ResponseWriter, _ *http.Request, _ string) {
 		if tries++; tries == 1 {
@@ -179,6 +180,7 @@ func eventsConfig(s *server) connect.Config {
 }
 
 func TestSourceReadsAllPagesOnce(t *testing.T) {
+	t.Parallel()
 	s := events(t, 7)
 	source := connecttest.StartSource(t, Source, eventsConfig(s))
 	var got []any
@@ -194,6 +196,7 @@ func TestSourceReadsAllPagesOnce(t *testing.T) {
 }
 
 func TestSourceGoesOnBetweenPages(t *testing.T) {
+	t.Parallel()
 	s := events(t, 7)
 	source := connecttest.StartSource(t, Source, eventsConfig(s))
 	for want := range 3 {
@@ -210,6 +213,7 @@ func TestSourceGoesOnBetweenPages(t *testing.T) {
 }
 
 func TestAnswersThatAreTheSameAreNotReadAgain(t *testing.T) {
+	t.Parallel()
 	s := serve(t, func(w http.ResponseWriter, r *http.Request, _ string) {
 		if w.Header().Set("ETag", `"1"`); r.Header.Get("If-None-Match") == `"1"` {
 			w.WriteHeader(http.StatusNotModified)

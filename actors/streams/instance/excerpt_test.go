@@ -13,6 +13,7 @@ import (
 
 // TestAQuestionDoesNotTakeBackWhatTheLastOneFound, which may be more than a question can have.
 func TestAQuestionDoesNotTakeBackWhatTheLastOneFound(t *testing.T) {
+	t.Parallel()
 	b := streams.New("asking")
 	table := streams.UntilTimeLimit(streams.TableFrom(b, words, "rows"), "held", time.Hour)
 	topology, _ := b.Build()

@@ -30,6 +30,7 @@ func naming() (*streams.Builder, *streams.GlobalTable[string, string]) {
 }
 
 func TestGlobalTablesAreWholeBeforeTheFirstRecordAndKeptUp(t *testing.T) {
+	t.Parallel()
 	brokers := cluster(t, kfake.SeedTopics(5, names.Name))
 	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(names.Name), kgo.TransactionalID("names"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {

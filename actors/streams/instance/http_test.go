@@ -31,6 +31,7 @@ func TestTheTopologyIsServedInEachFormat(t *testing.T) {
 
 // TestStateAndMetricsShowWhatATaskHasAndWhyItWaits of one task that has three rows, and has failed at a record that is an hour old, with one more behind it.
 func TestStateAndMetricsShowWhatATaskHasAndWhyItWaits(t *testing.T) {
+	t.Parallel()
 	brokers, b := cluster(t, kfake.SeedTopics(1, "one")), streams.New("shown")
 	checked := streams.MapValues(streams.From(b, streams.Topic[string, string]{Name: "one"}), func(v string) string { return v[:1] })
 	streams.ToTable(checked, "rows")

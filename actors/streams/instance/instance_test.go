@@ -107,6 +107,7 @@ func until(t *testing.T, brokers []string, want map[string]int64) {
 }
 
 func TestAnApplicationCounts(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		config Config
 		broker []kfake.Opt
@@ -129,6 +130,7 @@ func TestAnApplicationCounts(t *testing.T) {
 }
 
 func TestAPanicEndsItsTaskAlone(t *testing.T) {
+	t.Parallel()
 	brokers, failures := cluster(t), make(chan error, 10)
 	start(t, counting(), Config{Brokers: brokers, OnFailure: func(err error) { failures <- err }})
 	say(t, brokers, "before", "a panic")
@@ -147,6 +149,7 @@ func TestAPanicEndsItsTaskAlone(t *testing.T) {
 }
 
 func TestUnreadableRecordsGoWhereTheyAreSent(t *testing.T) {
+	t.Parallel()
 	brokers, numbers := cluster(t), streams.Topic[string, int32]{Name: words.Name}
 	b := streams.New("numbers")
 	streams.To(streams.Updates(streams.Count(streams.GroupByKey(streams.From(b, numbers)), "n")), counts)
@@ -173,6 +176,7 @@ func TestUnreadableRecordsGoWhereTheyAreSent(t *testing.T) {
 }
 
 func TestAPanicOfPoisonEndsItsTaskAndNotTheProcess(t *testing.T) {
+	t.Parallel()
 	brokers, b, failures := cluster(t), streams.New("numbers"), make(chan error, 10)
 	streams.To(streams.From(b, streams.Topic[string, int64]{Name: words.Name}), counts)
 	poison := func(*streams.RecordError, *streams.Input) (*streams.Output, error) { panic("not that one") }
@@ -192,6 +196,7 @@ func TestMissingTopicsAreNamed(t *testing.T) {
 }
 
 func TestTablesCanBeAsked(t *testing.T) {
+	t.Parallel()
 	brokers, b := cluster(t), streams.New("latest")
 	latest := streams.TableFrom(b, words, "latest")
 	i := start(t, b, Config{Brokers: brokers, Workers: 2})
@@ -219,6 +224,7 @@ func eventually(t *testing.T, ask func() (right bool, answer any)) {
 }
 
 func TestRepartitionTopicsAreEmptied(t *testing.T) {
+	t.Parallel()
 	brokers := cluster(t)
 	start(t, counting(), Config{Brokers: brokers, PurgeInterval: 10 * time.Millisecond})
 	say(t, brokers, "to be or", "not to be")
@@ -240,6 +246,7 @@ func TestRepartitionTopicsAreEmptied(t *testing.T) {
 }
 
 func TestAResetBeginsAnew(t *testing.T) {
+	t.Parallel()
 	config := Config{Brokers: cluster(t)}
 	i, err := Start(t.Context(), counting(), config)
 	if err != nil {
@@ -264,6 +271,7 @@ func TestAResetBeginsAnew(t *testing.T) {
 }
 
 func TestARecordThatIsRefusedEndsItsTask(t *testing.T) {
+	t.Parallel()
 	brokers, b, failures := cluster(t), streams.New("large"), make(chan error, 10)
 	large := streams.MapValues(streams.From(b, words), func(v string) string { return strings.Repeat(v, 3_000_000) })
 	streams.To(large, streams.Topic[string, string]{Name: "dead"})
@@ -278,6 +286,7 @@ func TestARecordThatIsRefusedEndsItsTask(t *testing.T) {
 }
 
 func TestATaskThatFailedIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	brokers, b, tries := cluster(t), streams.New("stubborn"), atomic.Int64{}
 	ones := streams.MapValues(streams.From(b, words), func(string) int64 {
 		if tries.Add(1) < 3 {
@@ -309,6 +318,7 @@ func write(t *testing.T, cl *kgo.Client, records ...*kgo.Record) {
 }
 
 func TestATableIsAskedWhereItsOwnTopicHasTheKey(t *testing.T) {
+	t.Parallel()
 	brokers, b := cluster(t, kfake.SeedTopics(1, "one")), streams.New("narrow")
 	table := streams.TableFrom(b, streams.Topic[string, string]{Name: "one"}, "rows")
 	streams.Merge(streams.Updates(table), streams.From(b, words)) // so that its part has three tasks

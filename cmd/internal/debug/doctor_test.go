@@ -47,6 +47,7 @@ func TestDoctorFindsAHealthyCluster(t *testing.T) {
 }
 
 func TestDoctorTellsTheLayersApart(t *testing.T) {
+	t.Parallel()
 	webAddr, muteAddr := testkit.Address(t), testkit.Address(t)
 	web, err := net.Listen("tcp", webAddr)
 	if err != nil {
