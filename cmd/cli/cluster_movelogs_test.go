@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -73,14 +72,10 @@ func TestLogsMoveBetweenDirectories(t *testing.T) {
 	if out := run("", "consume t --offset start --exit-at-end", 0, ""); out != records+"one more\n" {
 		t.Errorf("%d bytes are read", len(out))
 	}
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	testkit.Eventually(t, func() error {
 		left, _ := filepath.Glob(filepath.Join(one, "*-0-*"))
 		logs, _ := filepath.Glob(filepath.Join(two, "*-0", "*.log"))
-		if _, err := os.Stat(strings.Replace(filepath.Dir(logs[0]), two, one, 1)); err != nil && len(left) == 0 {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatalf("something is left: %v", left)
-		}
-	}
+		_, err := os.Stat(strings.Replace(filepath.Dir(logs[0]), two, one, 1))
+		return testkit.Expect(err != nil && len(left) == 0, "something is left: %v", left)
+	})
 }

@@ -101,12 +101,14 @@ func groupHasItsMember(t *testing.T, addr, kind, assignor string) {
 func TestGroupOfEitherGenerationIsDescribed(t *testing.T) {
 	t.Parallel()
 	t.Run("classic", func(t *testing.T) {
+		t.Parallel()
 		eachBroker(t, func(t *testing.T, addr string) {
 			joinGroup(t, addr, kgo.Balancers(kgo.RangeBalancer()))
 			groupHasItsMember(t, addr, "classic", "range")
 		})
 	})
 	t.Run("consumer", func(t *testing.T) {
+		t.Parallel()
 		eachBroker(t, func(t *testing.T, addr string) {
 			joinGroup(t, addr, kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 			groupHasItsMember(t, addr, "consumer", "uniform")

@@ -19,6 +19,8 @@ var literalPortsAllowed = map[string]string{
 	"actors/connect/worker/swarm_test.go":      "uses an in-memory network",
 	"cmd/cli/console_test.go":                  "occupies a default port, unless it is busy already",
 	"cmd/cli/registry_security_test.go":        "occupies a default port, unless it is busy already",
+	"cluster/config":                           "opens no sockets",
+	"cluster/controller":                       "opens no sockets",
 	"transport/icebergcatalog/catalog_test.go": "opens no socket at the address",
 	"transport/kafka/authentication_test.go":   "opens no socket at the address",
 	"transport/kafka/world_test.go":            "opens no socket at the address",

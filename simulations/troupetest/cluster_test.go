@@ -15,7 +15,6 @@ import (
 )
 
 func TestOrdersSurviveABroker(t *testing.T) {
-	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	cluster.CreateTopic("orders", 6)
 	shop := dial(t, cluster, kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("orders"))
