@@ -93,7 +93,7 @@ func New(o Options) *Server {
 
 // Serve answers on l, which it owns from now on, until Close. It returns nil after Close.
 func (s *Server) Serve(l net.Listener) error {
-	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+	if err := httpserver.Serve(s.http, l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -14,17 +15,28 @@ import (
 // New returns a server with a connection limit, and with timeouts for headers and idle connections. Callers add the
 // read and write timeouts that suit their routes. Connection errors are logged at debug level.
 func New(h http.Handler, log *slog.Logger) *http.Server {
-	return &http.Server{
-		Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, ConnState: new(Limiter).Changed,
+	s := &http.Server{
+		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, ConnState: new(Limiter).Changed,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
+	if h != nil { // nil keeps its meaning in net/http
+		d := &drainer{next: h, firstRequestTime: firstRequestTime}
+		s.Handler, s.ConnContext = d, d.accepted
+	}
+	return s
 }
 
 // Shutdown stops listening and waits for requests in flight. When ctx ends it closes their connections.
 func Shutdown(ctx context.Context, s *http.Server) error {
+	if d, ok := s.Handler.(*drainer); ok {
+		d.drain(ctx)
+	}
 	err := s.Shutdown(ctx)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return s.Close() // a profile may run for minutes; it is not worth waiting for
+		err = s.Close() // a profile may run for minutes; it is not worth waiting for
+	}
+	if errors.Is(err, net.ErrClosed) { // drain has closed the listener
+		return nil
 	}
 	return err
 }

@@ -285,8 +285,8 @@ func (c *conn) read() (int, error) {
 		if err := c.nc.SetReadDeadline(until); err != nil {
 			return 0, err
 		}
-		if c.draining.Load() {
-			return 0, errStopping
+		if err := c.checkDraining(); err != nil {
+			return 0, err
 		}
 		n, err := c.readSome()
 		if n > 0 {
@@ -327,11 +327,11 @@ func (c *conn) readSome() (int, error) {
 	return n, err
 }
 
-// drain stops receiving; what was received is still answered.
+// drain stops receiving at drainDeadline. The requests until then get their responses.
 func (c *conn) drain() {
 	c.draining.Store(true)
 	c.session.Hurry()
-	_ = c.nc.SetReadDeadline(time.Now())
+	_ = c.nc.SetReadDeadline(c.drainDeadline())
 }
 
 // finish waits until every request is answered and every reply written. It asks in this order: a reply leaves the session after

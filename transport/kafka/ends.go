@@ -73,6 +73,9 @@ func (c *conn) endOf(why error) api.End {
 func (c *conn) end(why error) {
 	c.once.Do(func() {
 		close(c.stop)
+		if why == errStopping {
+			c.resetIfUnserved()
+		}
 		c.wake() // for the sender to end
 		c.session.Close()
 		end := c.endOf(why)

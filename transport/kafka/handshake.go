@@ -138,8 +138,8 @@ func (c *conn) handshake() error {
 	if err := t.SetReadDeadline(c.accepted.Add(c.listener.config.LoginTime)); err != nil {
 		return err
 	}
-	if c.draining.Load() {
-		return errStopping
+	if err := c.checkDraining(); err != nil {
+		return err
 	}
 	err := t.Handshake()
 	switch {

@@ -69,6 +69,8 @@ type Listener struct {
 	log    *slog.Logger
 	limit  logLimit
 
+	firstRequestTime time.Duration
+
 	lobby    *lobby
 	accounts *accounts
 	away     atomic.Int32 // connections that were turned away and are not closed yet
@@ -76,6 +78,7 @@ type Listener struct {
 	mu     sync.Mutex
 	conns  map[*conn]struct{} // guarded by mu
 	closed atomic.Bool
+	forced atomic.Bool    // Close waits for no more responses
 	open   sync.WaitGroup // connections and the accept loop
 }
 
@@ -88,7 +91,7 @@ func Listen(s *api.Server, config ListenerConfig) (*Listener, error) {
 	}
 	l := &Listener{
 		server: s, config: config, ln: ln, log: s.Logger.With("listener", config.Name), lobby: newLobby(config.Lobby),
-		accounts: newAccounts(config.Memory), conns: map[*conn]struct{}{},
+		accounts: newAccounts(config.Memory), conns: map[*conn]struct{}{}, firstRequestTime: firstRequestTimeDefault,
 	}
 	l.open.Go(l.accept)
 	return l, nil
@@ -194,20 +197,23 @@ func (l *Listener) serve(nc net.Conn) {
 	}
 }
 
-// add makes a connection one of the listener's; nil if that has closed meanwhile.
+// add makes a connection one of the listener's; nil if Close has stopped waiting for connections.
 func (l *Listener) add(nc net.Conn) *conn {
 	c := newConn(l, nc)
 	l.open.Add(1) // until its sender ends
 	l.server.Metrics.Connections.Add(1)
 	l.mu.Lock()
-	closed := l.closed.Load()
-	if !closed {
+	forced := l.forced.Load()
+	if !forced {
 		l.conns[c] = struct{}{}
 	}
 	l.mu.Unlock()
-	if closed {
+	if forced {
 		c.end(errStopping)
 		return nil
+	}
+	if l.closed.Load() {
+		c.drain()
 	}
 	return c
 }
@@ -253,6 +259,7 @@ func (l *Listener) Close(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 	}
+	l.forced.Store(true)
 	l.each(func(c *conn) { c.end(errStopping) })
 	<-done
 	return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,6 +40,8 @@ type Session struct {
 
 	gate     *replyGate   // nil: large answers are not bounded
 	receiver api.Receiver // nil: produce requests do not wait for a full partition
+
+	requested atomic.Bool // a request has arrived that is not part of the handshake
 
 	mu       sync.Mutex
 	pipeline pipeline // guarded by mu
@@ -125,6 +128,9 @@ func (s *Session) Handle(f wire.Frame) error {
 	call, err := s.reserve(h, f)
 	if err != nil {
 		return err
+	}
+	if !s.requested.Load() && !isHandshake(h.row.Key) {
+		s.requested.Store(true)
 	}
 	work := s.conn.Work()
 	work.Begin()
