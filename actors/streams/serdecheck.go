@@ -94,6 +94,6 @@ func (t *Topology) LogWarnings(log func(msg string, args ...any)) {
 		return
 	}
 	for _, err := range t.options.warnings {
-		log("results are wrong if they depend on a field that is not stored", "application", t.Name, "error", err)
+		log("results are wrong if they depend on a field that is not stored", "application", t.Name, "err", err)
 	}
 }

@@ -73,7 +73,7 @@ func enforce(ctx context.Context, adm *kadm.Client, topic string, wanted map[str
 	has, err := settingsOf(ctx, adm, topic)
 	if err != nil {
 		if !errors.Is(err, kerr.UnknownTopicOrPartition) { // else it was just created, with its settings
-			log.Warn("cannot check the settings of an internal topic", "topic", topic, "error", err)
+			log.Warn("cannot check the settings of an internal topic", "topic", topic, "err", err)
 		}
 		return wanted, nil
 	}
@@ -96,7 +96,7 @@ func enforce(ctx context.Context, adm *kadm.Client, topic string, wanted map[str
 	}
 	if err != nil && !strict && len(changes) == 1 && changes[0].Name == timestampType {
 		log.Warn("an internal topic replaces event times, which changes windows and joins: set "+
-			"message.timestamp.type=CreateTime", "topic", topic, "error", err)
+			"message.timestamp.type=CreateTime", "topic", topic, "err", err)
 		return has, nil
 	}
 	if err != nil {

@@ -16,7 +16,7 @@ func (t Terminal) Handler() slog.Handler {
 	if t.ErrTTY {
 		return tint.NewTextHandler(t.Err, &tint.Options{Level: lowest, TimeFormat: time.TimeOnly + ".000", NoColor: !t.colour})
 	}
-	return slog.NewJSONHandler(t.Err, &slog.HandlerOptions{Level: lowest})
+	return withErrorKey{slog.NewJSONHandler(t.Err, &slog.HandlerOptions{Level: lowest})}
 }
 
 // Logger writes what the loggers let through.
