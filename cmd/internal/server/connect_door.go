@@ -55,7 +55,7 @@ func openDoor(config connect.Config, broker string, log *slog.Logger) (*door, er
 		if i == 0 {
 			d.url = d.advertised(config, at, l.Addr(), broker)
 		}
-		go func() { d.failed <- d.server.Serve(l) }()
+		go func() { d.failed <- httpserver.Serve(d.server, l) }()
 	}
 	return d, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/properties"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
+	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -166,7 +167,11 @@ func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest
 	}
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopping)
 	defer cancel()
-	return errors.Join(err, w.Stop(bounded))
+	// The port stays open until the tasks have stopped: other workers take a closed one for a dead worker.
+	err = errors.Join(err, w.Stop(bounded))
+	draining, cancelDrain := context.WithTimeout(bounded, time.Second)
+	defer cancelDrain()
+	return errors.Join(err, httpserver.Shutdown(draining, door.server))
 }
 
 // awaitBrokers finds the cluster. One that starts at the same time as the worker is waited for.
