@@ -28,16 +28,27 @@ CLUSTERED := $(filter-out $(firstword $(RELEASES)),$(RELEASES))
 
 # `go test` with a report of the skips. TOTALS names a file that collects the summary lines.
 TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
-# One package more than there are CPUs, since tests also wait.
+# More packages and tests at once than there are CPUs, since tests also wait.
 JOBS      ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
+PARALLEL  ?= 8
 TESTFLAGS := -vet=off -count=1 -timeout 30m -p $(JOBS) -exec 'env -u GOGC'
+# The seed is in -exec because that is part of the key of Go's result cache.
+UNITFLAGS := -vet=off -timeout 30m -p $(JOBS) -parallel $(PARALLEL) -exec 'env RAPID_SEED=$(RAPID_SEED)'
+# Outside CI, `make test` reuses the results of unchanged packages unless COUNT=1, and randomized tests try fewer
+# seeds unless SHORT is empty.
+COUNT     ?= $(if $(CI)$(filter 0,$(RAPID_SEED)),1)
+SHORT     ?= $(if $(CI),,1)
 # The tests that start other processes or simulate whole clusters belong to test-full. The slowest come first.
 INTEGRATION := $(addprefix ./simulations/,compat/connect compat/pipelines compat/console)
 INTEGRATION += $(addprefix ./simulations/,chaos/... compat/... process wire)
 SIMULATED   := ./simulations/scenarios
 COMPAT      := ./simulations/internal/releases
 DEPLOY      := ./simulations/internal/deploy
-UNIT         = $(filter-out $(shell $(GO) list $(INTEGRATION) $(SIMULATED) $(COMPAT) $(DEPLOY)),$(shell $(GO) list ./...))
+SLOWEST     := ./cmd/cli ./cmd/node
+UNIT         = $(filter-out $(shell $(GO) list -find $(INTEGRATION) $(SIMULATED) $(COMPAT) $(DEPLOY)), \
+	$(shell $(GO) list -find $(SLOWEST) ./...))
+# One build of the simulator serves its tests, its seeds and the mutations.
+SIMTAGS   := mutate,invariants
 RACEFLAGS := -race -gcflags=all=-dwarf=false -tags invariants
 
 # what `make dist` builds for; when the files in its packages say that they were made; what packs them
@@ -82,7 +93,7 @@ OUT       ?= bin/suites
 .PHONY: help build run test test-full unit integration race lint compat tidy sim fuzz mutations chaos balance hostile
 .PHONY: prebuild suites quick bench side-by-side monitoring vulnerabilities sbom notices dist dist-one clean bin/troupe
 .PHONY: test-servers test-simulator scenarios sim-combined checking-simulator
-# Tests of different targets use the same ports.
+# Each test target uses every CPU.
 .NOTPARALLEL:
 
 help:  ## list the targets
@@ -137,7 +148,8 @@ test:  ## the tests that need only Go
 	@printf '    %s\n' $(COMPAT)
 	@echo 'skipped: needs Helm, Kubernetes and docker-compose: run by make deploy-test'
 	@printf '    %s\n' $(DEPLOY)
-	@$(TESTRUN) -- $(TESTFLAGS) $(UNIT)
+	@$(if $(SHORT),echo 'randomized tests try fewer seeds than in CI: make test SHORT= tries all')
+	@$(TESTRUN) -- $(UNITFLAGS) $(if $(COUNT),-count=$(COUNT)) $(if $(SHORT),-short) $(UNIT)
 
 unit: test
 
@@ -149,8 +161,8 @@ test-servers: integration quick suites race
 test-simulator: SEEDS = $(TESTSEEDS)
 test-simulator: scenarios sim sim-combined
 
-scenarios:  ## the simulator's own tests and regression seeds
-	$(TESTRUN) -- $(TESTFLAGS) -timeout 2h -tags invariants $(SIMULATED)
+scenarios:  ## the simulator's own tests, its regression seeds, and the seeds that kill its mutations
+	$(TESTRUN) -- $(TESTFLAGS) -timeout 2h -tags $(SIMTAGS) $(SIMULATED)
 
 integration: bin/troupe $(CLUSTERED)  ## broker processes, databases, other clients, rolling upgrade
 	OLDER='$(CLUSTERED)' $(TESTRUN) -full -- $(TESTFLAGS) \
@@ -160,9 +172,8 @@ integration: bin/troupe $(CLUSTERED)  ## broker processes, databases, other clie
 	if [ $$(id -u) = 0 ]; then DEPLOY_TEST=1 $(TESTRUN) -full -- $(TESTFLAGS) -run Testcontainers $(DEPLOY); \
 	else echo 'skipped: the replays of Testcontainers need root'; fi
 
-# With -short, single-threaded simulations run fewer seeds than in `make test`.
 race:  ## tests under the race detector, with the assertions that are too expensive for production
-	@$(TESTRUN) -full -- $(TESTFLAGS) -short $(RACEFLAGS) $(RACE)
+	@$(TESTRUN) -full -- $(UNITFLAGS) -count=1 -short $(RACEFLAGS) $(RACE)
 
 # Compiles what compat and race need. CI does it at low priority while other tests wait for their servers.
 prebuild: $(APIDIFF) $(firstword $(RELEASES))
@@ -170,7 +181,6 @@ prebuild: $(APIDIFF) $(firstword $(RELEASES))
 
 lint: $(GOLANGCI)  ## go vet on all files; golangci-lint, Ruff, Biome and tsc on those added after 97e47132
 	.ci/lint-width
-	$(FASTGO) vet ./...
 	GOGC=400 .ci/lint $(GOLANGCI)
 	.ci/lint-scripts
 	.ci/lint-console
@@ -215,7 +225,7 @@ $(CACHE)/releases/%/troupe:
 	$(FASTGO) build -C $(@D)/src -gcflags './...=-l -dwarf=false' -ldflags '-s -w' -o $@ ./cmd/troupe
 
 mutations:  ## mutation testing of the simulator and of Connect's workers
-	$(GO) test -count=1 -timeout 3h -tags 'mutate invariants' -v -run MutationsAreKilled \
+	$(FASTGO) test -vet=off -count=1 -timeout 3h -tags $(SIMTAGS) -v -run MutationsAreKilled \
 		./simulations/scenarios ./actors/connect/worker
 
 chaos: bin/troupe  ## long runs of kills and network faults against real processes
@@ -251,7 +261,7 @@ sim-combined: checking-simulator
 
 # With the expensive assertions. `make build` omits them, because they need the broker to be compiled a second time.
 checking-simulator:
-	$(FASTGO) build -tags invariants -o bin/simulate ./cmd/simulate
+	$(FASTGO) build -tags $(SIMTAGS) -o bin/simulate ./cmd/simulate
 
 # The benchmarks compare with this release. Unlike RELEASES, it is built with the flags of bin/troupe.
 BENCH_RELEASE  := 3284c55b

@@ -170,7 +170,7 @@ func TestEveryEncodingIsTaken(t *testing.T) {
 	small, large := recordsOf(t, 40, 1000), recordsOf(t, 24, 1<<20)
 	for _, e := range encodings() {
 		for _, b := range []Batch{small, large} {
-			if len(b) > 1<<20 && (e.codec != Zstd || raced) {
+			if len(b) > 1<<20 && (e.codec != Zstd || raced || testing.Short()) {
 				continue
 			}
 			z := packed(t, b, e)

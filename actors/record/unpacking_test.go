@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // purse is a Meter that has so many bytes.
@@ -84,7 +86,7 @@ func TestEachTimeIsEach(t *testing.T) {
 				t.Fatalf("%s: %d of %d", codec, len(got.seen), b.NumRecords())
 			}
 		}
-		for range 2000 {
+		for range testkit.Runs(2000) {
 			b := slices.Clone(whole)
 			for range 1 + random.IntN(3) {
 				b[HeaderSize+random.IntN(len(b)-HeaderSize)] ^= byte(1 << random.IntN(8))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // driver runs a Balancer with the default settings. Moves complete at once.
@@ -35,7 +36,7 @@ func (d *driver) run(t *testing.T, span time.Duration, reports func() map[protoc
 }
 
 func TestNoisyZipfLoadIsBalancedInTwoMinutesAndStays(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testkit.Runs[uint64](300) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		d := drive(newWorld(rng, 4, 16<<rng.IntN(4), 1+rng.IntN(3)).zipf(0.6 + 0.6*rng.Float64()))
 		noisy := func() map[protocol.NodeID]Report {

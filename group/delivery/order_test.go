@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestRecordsOfAKeyGoOneAfterAnother(t *testing.T) {
@@ -39,11 +40,12 @@ func TestKeyOrderIsTurnedOnAndOff(t *testing.T) {
 // TestNoInversionInAMillionRecords has members join, leave, fall silent, release and reject while leaders change. Whatever is given out must be the first
 // record of its key that is not done, and nobody else's.
 func TestNoInversionInAMillionRecords(t *testing.T) {
-	const records, keys = 1_000_000, 300
+	const keys = 300
+	records := testkit.Runs[int64](1_000_000)
 	rng := rand.New(rand.NewPCG(1, 2))
 	q := newQueue(t, &Config{LocksMax: 200, DeliveriesMax: 4, Lock: 40, KeyOrder: true, DeadLetters: true, Backoff: 2, BackoffMax: 5})
 	var lines [keys + 1][]int64 // of the records that are not done
-	for at := range int64(records) {
+	for at := range records {
 		key := 1 + rng.Uint64N(1+rng.Uint64N(keys)) // some are hot
 		q.keys, lines[key] = append(q.keys, key), append(lines[key], at)
 	}
@@ -94,7 +96,7 @@ func TestNoInversionInAMillionRecords(t *testing.T) {
 				}
 			}
 		}
-		if q.pass(1); len(q.order.keys) > int(q.c.LocksMax) || len(q.runs) > 2*int(q.c.LocksMax)+1 || q.now > records {
+		if q.pass(1); len(q.order.keys) > int(q.c.LocksMax) || len(q.runs) > 2*int(q.c.LocksMax)+1 || int64(q.now) > records {
 			t.Fatalf("%d keys and %d runs after %d steps, at %d", len(q.order.keys), len(q.runs), q.now, q.Start())
 		}
 	}

@@ -55,6 +55,9 @@ func TestLinksResolve(t *testing.T) {
 		t.Errorf("found only %d links", links)
 	}
 	for _, f := range tr.files {
+		if !strings.Contains(string(f.bytes), "docs/") {
+			continue
+		}
 		for _, page := range pageInSource.FindAll(f.bytes, -1) {
 			if _, err := os.Stat(filepath.Join(tr.root, string(page))); err != nil {
 				t.Errorf("%s refers to %s, which does not exist", f.path, page)

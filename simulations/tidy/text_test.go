@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -50,6 +51,11 @@ func TestNoMarks(t *testing.T) {
 }
 
 func reportMarks(t *testing.T, name string, b []byte) {
+	// A substring search is much faster than the expressions, and rules out most files.
+	candidates := []string{"TO" + "DO", "FIX" + "ME", "X" + "XX", "<<<<<<<", ">>>>>>>"}
+	if !slices.ContainsFunc(candidates, func(s string) bool { return bytes.Contains(b, []byte(s)) }) {
+		return
+	}
 	for _, at := range marks.FindAllIndex(b, -1) {
 		t.Errorf("%s:%d: %s: do it, or say what is not done and why", name, 1+lines(b[:at[0]]), b[at[0]:at[1]])
 	}

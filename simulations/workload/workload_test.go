@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/check"
 	"github.com/troupe-broker/troupe/simulations/model"
 	"github.com/troupe-broker/troupe/simulations/sim"
@@ -130,7 +131,7 @@ func quiet(*sim.Network) {}
 func rough(n *sim.Network) { n.Reset, n.Hang = 0.01, 0.001 }
 
 func TestClientsFindNothingWrongWithTheModel(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range testkit.Runs[uint64](30) {
 		set := everything
 		set.NearWrap = seed%2 == 0
 		link := quiet
@@ -177,7 +178,7 @@ var transactional = Settings{
 }
 
 func TestTransactorsFindNothingWrongWithTheModel(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range testkit.Runs[uint64](12) {
 		set, link := transactional, quiet
 		set.Deletes = seed%2 == 0
 		if seed%3 > 0 {

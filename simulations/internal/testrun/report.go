@@ -90,7 +90,11 @@ func (r *report) endTest(id testID, e event) {
 func (r *report) endPackage(id testID, e event) {
 	switch e.Action {
 	case "pass":
-		r.printf("ok    %s %.1fs\n", id, e.Elapsed)
+		if slices.ContainsFunc(r.output[id], func(line string) bool { return strings.Contains(line, "\t(cached)") }) {
+			r.printf("ok    %s (cached)\n", id)
+		} else {
+			r.printf("ok    %s %.1fs\n", id, e.Elapsed)
+		}
 	case "fail":
 		for running := range r.output { // a panic or a timeout ends no test
 			if running.pkg == id.pkg && running != id {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/schema/frame"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/schemaregistry/store"
 )
 
@@ -106,7 +107,7 @@ func randomCommand(random *rand.Rand) Command {
 }
 
 func TestCompactionChangesNothingAndNoIDIsReused(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range testkit.Runs[uint64](100) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		p := load([]string{confluentKey, karapaceKey, redpandaKey}[seed%3], foreignValue)
 		given := map[string]string{".7": ` "int"`}

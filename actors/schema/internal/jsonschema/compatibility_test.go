@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 var pairs = flag.Int("pairs", 2000, "schema pairs in the property test")
@@ -110,7 +112,7 @@ func TestCompatibleReaderAcceptsTheWritersDocuments(t *testing.T) {
 	}
 	changes := rand.New(rand.NewPCG(1, 2))
 	tried, compatible, documents := 0, 0, 0
-	for seed := uint64(0); tried < *pairs; seed++ {
+	for seed := uint64(0); tried < testkit.Runs(*pairs); seed++ {
 		start := fmt.Sprintf("{%s@K,@K}", []string{"", draft2020}[seed%2])
 		w, errW := Parse(generate(start, seed, 5, nil), nil)
 		r, errR := Parse(generate(start, seed, 5, changes), nil)
