@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -71,7 +72,7 @@ func (r *runner) run(ctx context.Context) {
 		} else if time.Since(began) > backoffMax {
 			backoff = backoffMin
 		}
-		if !sleep(ctx, backoff) {
+		if !sleep.For(ctx, backoff) {
 			return
 		}
 	}
@@ -79,7 +80,7 @@ func (r *runner) run(ctx context.Context) {
 
 // poll runs beside the session, so that the lag is current while that waits for the store.
 func (r *runner) poll(ctx context.Context) {
-	for ok := true; ok; ok = sleep(ctx, min(r.interval/2, pollMax)) {
+	for ok := true; ok; ok = sleep.For(ctx, min(r.interval/2, pollMax)) {
 		r.report.setEnds(r.source.stableOffsets(ctx))
 		select {
 		case r.polled <- struct{}{}:

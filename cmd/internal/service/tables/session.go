@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -162,7 +163,7 @@ func (s *session) persist(ctx context.Context, call func() error) error {
 		}
 		s.report.setTable(s.sink.Status(s.topic))
 		s.setProblem(err)
-		sleep(ctx, backoff)
+		sleep.For(ctx, backoff)
 	}
 }
 

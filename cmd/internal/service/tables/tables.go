@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -48,7 +49,7 @@ func (s *Service) Run(ctx context.Context, n *node.Node) {
 	s.node = n
 	s.mu.Unlock()
 	var running sync.WaitGroup
-	for seen := (*image.Image)(nil); ctx.Err() == nil; sleep(ctx, metadataInterval) {
+	for seen := (*image.Image)(nil); ctx.Err() == nil; sleep.For(ctx, metadataInterval) {
 		if img := n.Images().Load(); img != seen {
 			s.reconcile(ctx, img, &running)
 			seen = img
@@ -60,14 +61,6 @@ func (s *Service) Run(ctx context.Context, n *node.Node) {
 	if s.lake != nil {
 		s.lake.Close()
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // reconcile starts and stops runners, and restarts those whose settings have changed.
