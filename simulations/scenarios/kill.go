@@ -17,10 +17,14 @@ type Killed struct {
 // wrong only between replicas is sought where there are some, and there in replicatedSeeds as many, also by the scenario that is after that very bug; what is wrong
 // with share groups likewise, where there are some.
 func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
-	mutation.Set(m)
-	defer mutation.Set(mutation.None)
 	all := All()
 	switch {
+	case m == mutation.RemoteUnfenced:
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "tiered-deposed" })
+		seedsMax *= replicatedSeeds
+	case m == mutation.EndOfThePast:
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "streams-stale-leader" })
+		seedsMax *= streamedSeeds
 	case m >= mutation.PointSplitsTransactions && m <= mutation.BackupCollectsEarly:
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "backup" })
 		seedsMax *= backupSeeds
@@ -51,13 +55,21 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	for seed := uint64(1); seed <= uint64(seedsMax); seed++ {
 		for _, s := range all {
 			k.Seeds++
-			if r := s.Run(seed, nil); len(r.Violations) > 0 {
+			r := runMutated(s, seed, m)
+			// A seed that fails anyway says nothing about the mutation.
+			if len(r.Violations) > 0 && len(s.Run(seed, nil).Violations) == 0 {
 				k.By = fmt.Sprintf("%s seed %d: %s", s.Name, seed, firstLine(r.Violations[0]))
 				return k
 			}
 		}
 	}
 	return k
+}
+
+func runMutated(s Scenario, seed uint64, m mutation.Mutation) *Result {
+	mutation.Set(m)
+	defer mutation.Set(mutation.None)
+	return s.Run(seed, nil)
 }
 
 // replicatedSeeds: a rule of replication matters only when a certain replica takes over in a certain moment.

@@ -1,36 +1,83 @@
-//go:build mutate
-
 package scenarios
 
 import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
-// survivors are the planted bugs that the simulator does not find soon, and why.
-var survivors = map[mutation.Mutation]string{
-	mutation.DrainAlone:           "it takes a sync that fails, or a power loss, in the moment between a drain and a sync beside it",
-	mutation.StrangeEpochAgrees:   "it takes two leaders with tails of their own at the same offsets, and the older one back in the lead",
-	mutation.ProgressOfAnyEpoch:   "a word of a follower has to be under way while its leader is replaced, cut and elected again",
-	mutation.AnswerOfAnyQuestion:  "a refusal has to be overtaken by another decision and the next question; TestAnAnswerIsNotThatToTheNextQuestion of partition/replica finds it",
-	mutation.WatermarkAfterShrink: "after every decision the feeder says again how far followers are, which moves the high watermark, too",
-
-	mutation.RemoteUnfenced: "a deposed leader uploads only committed records, and only at the head's end: " +
-		"they differ from its successor's only if it still runs after an unclean election",
+// unitKills are the mutations that no known seed kills, with the reason and the unit test that does.
+var unitKills = map[mutation.Mutation]struct{ pkg, test string }{
+	// Needs a failed sync or a power loss between a drain and a concurrent sync.
+	mutation.DrainAlone: {"partition/flushing", "TestTranscripts"},
+	// Needs two leaders with different records at the same offsets, and the older one elected again.
+	mutation.StrangeEpochAgrees: {"partition/internal/replication", "TestFollowerWithAnEpochThatTheLeaderLacks"},
+	// Needs a follower's progress in flight while its leader is replaced, truncated and elected again.
+	mutation.ProgressOfAnyEpoch: {"partition/replica", "TestProgressOfAnEarlierEpochCommitsNothing"},
+	// Needs a refused ISR change that arrives after another decision and the next request.
+	mutation.AnswerOfAnyQuestion: {"partition/replica", "TestAnAnswerIsNotThatToTheNextQuestion"},
+	// The feeder repeats the followers' progress after every ISR change, which advances the high watermark too.
+	mutation.WatermarkAfterShrink: {"partition/replica", "TestShrinkingTheISRAdvancesTheHighWatermark"},
 }
 
-// TestMutationsAreKilled plants every known bug and expects the scenarios to see it soon. go test -tags "mutate invariants".
+// TestMutationsAreKilled replays the recorded seed of each mutation with and without it. A change to the broker can
+// give a seed another schedule, so the test searches for a new one if the recorded seed no longer kills.
 func TestMutationsAreKilled(t *testing.T) {
+	if !mutation.Enabled {
+		t.Skip("needs the build tag mutate: run make mutations")
+	}
+	kills := readKills(t)
+	passesUnmutated := map[killingSeed]bool{}
 	for _, e := range mutation.Table {
 		t.Run(e.Name, func(t *testing.T) {
-			if k := Kill(e.Mutation, 30); k.By == "" && survivors[e.Mutation] != "" {
-				t.Skipf("survived %d runs: %s", k.Seeds, survivors[e.Mutation])
-			} else if k.By == "" {
-				t.Errorf("survived %d runs: %s", k.Seeds, e.Bug)
-			} else {
-				t.Logf("after %d runs by %s", k.Seeds, k.By)
+			if unit, ok := unitKills[e.Mutation]; ok {
+				requireUnitKill(t, e.Name, unit.pkg, unit.test)
+				return
 			}
+			k, recorded := kills[e.Name]
+			if !recorded || len(k.violations(t, e.Mutation)) == 0 {
+				kills[e.Name] = searchKill(t, e.Mutation)
+				if os.Getenv("TROUPE_RECORD") != "" {
+					writeKills(t, kills)
+				}
+				return
+			}
+			if passesUnmutated[k] {
+				return
+			}
+			if violations := k.violations(t, mutation.None); len(violations) > 0 {
+				t.Fatalf("%s seed %d also fails without the mutation: %s", k.scenario, k.seed, violations[0])
+			}
+			passesUnmutated[k] = true
 		})
+	}
+}
+
+func searchKill(t *testing.T, m mutation.Mutation) (k killingSeed) {
+	found := Kill(m, 30)
+	if found.By == "" {
+		t.Fatalf("survived %d runs: %s", found.Seeds, mutation.Table[m-1].Bug)
+	}
+	t.Logf("no recorded seed kills it; after %d runs, %s", found.Seeds, found.By)
+	if _, err := fmt.Sscanf(found.By, "%s seed %d:", &k.scenario, &k.seed); err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// requireUnitKill runs a test without the mutation and with it.
+func requireUnitKill(t *testing.T, name, pkg, test string) {
+	for enabled, verdict := range map[string]string{"": "--- PASS: ", name: "--- FAIL: "} {
+		cmd := exec.Command("go", "test", "-v", "-vet=off", "-count=1", "-tags=mutate,invariants", "-run", test)
+		cmd.Dir = "../../" + pkg
+		cmd.Env = append(cmd.Environ(), "TEST_MUTATION="+enabled)
+		output, _ := cmd.CombinedOutput()
+		if !strings.Contains(string(output), verdict+test) {
+			t.Errorf("with TEST_MUTATION=%s, want %s%s:\n%s", enabled, verdict, test, output)
+		}
 	}
 }

@@ -225,14 +225,13 @@ func (c *combined) addRemote(found serials, n *node, t *trackedTopic) bool {
 		if err == nil && len(p.RecordBatches) > 0 {
 			found.addFrom(p.RecordBatches)
 			next = endOfBatches(p.RecordBatches)
-		} else {
-			attempts++
-			if attempts > 100 || !c.ok() {
-				return false
-			} else {
-				c.sleep(10 * time.Millisecond)
-			}
+			continue
 		}
+		attempts++
+		if attempts > 100 || !c.ok() {
+			return false
+		}
+		c.sleep(10 * time.Millisecond)
 	}
 	return true
 }

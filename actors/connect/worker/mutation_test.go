@@ -18,15 +18,6 @@ const mutationSeeds = 300
 // finding is what the swarm says of a seed that it has something against. A panic or a timeout is none.
 var finding = regexp.MustCompile(`(?m)^.*(runs on|runs with|comes next|while it is paused).*$`)
 
-func TestMain(m *testing.M) {
-	for _, e := range mutation.Connect {
-		if e.Name == os.Getenv("SWARM_MUTATION") {
-			mutation.Set(e.Mutation)
-		}
-	}
-	m.Run()
-}
-
 // TestMutationsAreKilled plants one bug after the other, each in a process of its own, and has the swarm go through seeds until it sees it:
 //
 //	go test -tags mutate ./actors/connect/worker -run MutationsAreKilled -v
@@ -34,7 +25,7 @@ func TestMutationsAreKilled(t *testing.T) {
 	for _, e := range mutation.Connect {
 		t.Run(e.Name, func(t *testing.T) {
 			swarm := exec.CommandContext(t.Context(), os.Args[0], "-test.run=TestNothingRunsTwiceWhateverHappens", "-test.failfast", "-test.timeout=10m")
-			swarm.Env = append(os.Environ(), "SWARM_MUTATION="+e.Name, fmt.Sprint("SWARM_SEEDS=", mutationSeeds))
+			swarm.Env = append(os.Environ(), "TEST_MUTATION="+e.Name, fmt.Sprint("SWARM_SEEDS=", mutationSeeds))
 			said, err := swarm.CombinedOutput()
 			found := finding.Find(said)
 			if err == nil || found == nil {
