@@ -180,7 +180,7 @@ func (p *parser) strimziRule(n *node, principal string) {
 		}
 	}
 	if strings.Contains(rule.Name, "*") && (rule.Name != "*" || rule.Pattern == protocol.ACLPrefixed) {
-		p.warn(resource.at, "the * in %q is no wildcard here; use patternType: prefix without it, or a literal *",
+		p.warn(resource.at, "the * in %q is not a wildcard here; use patternType: prefix without it, or a literal *",
 			rule.Name)
 	}
 	old, current := list(n.get("operation")), list(n.get("operations"))
