@@ -28,6 +28,7 @@ var literalPortsAllowed = map[string]string{
 
 // timeLimitsAllowed are the files that may set an upper limit on elapsed time, with the reason.
 var timeLimitsAllowed = map[string]string{
+	"actors/connect/worker/worker_test.go":            "measures inside inVirtualTime",
 	"simulations/compat/connect/mirror_scale_test.go": "a measurement that runs only on request",
 	"simulations/compat/strangers_test.go":            "latency after an attack is the property under test",
 }
