@@ -24,7 +24,8 @@ func main() {
 	if len(os.Args) != 3 {
 		log.Fatal("usage: apidiff OLD NEW")
 	}
-	old, errOld := load(os.Args[1])
+	// With the flags of the Makefile, the packages of a release are already in the build cache.
+	old, errOld := load(os.Args[1], "-gcflags=./...=-l -dwarf=false")
 	now, errNow := load(os.Args[2])
 	if err := errors.Join(errOld, errNow); err != nil {
 		log.Fatal(err)
@@ -36,9 +37,9 @@ func main() {
 }
 
 // load returns the importable packages of a module, sorted. They share one object for each type.
-func load(dir string) (*apidiff.Module, error) {
+func load(dir string, buildFlags ...string) (*apidiff.Module, error) {
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedModule
-	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, "./...")
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, BuildFlags: buildFlags}, "./...")
 	if err != nil {
 		return nil, err
 	}
