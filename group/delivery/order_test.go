@@ -96,7 +96,8 @@ func TestNoInversionInAMillionRecords(t *testing.T) {
 				}
 			}
 		}
-		if q.pass(1); len(q.order.keys) > int(q.c.LocksMax) || len(q.runs) > 2*int(q.c.LocksMax)+1 || int64(q.now) > records {
+		q.pass(1)
+		if len(q.order.keys) > int(q.c.LocksMax) || len(q.runs) > 2*int(q.c.LocksMax)+1 || int64(q.now) > records {
 			t.Fatalf("%d keys and %d runs after %d steps, at %d", len(q.order.keys), len(q.runs), q.now, q.Start())
 		}
 	}
