@@ -12,6 +12,8 @@ import (
 
 // unitKills are the mutations that no known seed kills, with the reason and the unit test that does.
 var unitKills = map[mutation.Mutation]struct{ pkg, test string }{
+	// A segment remembers its failed sync and fails the next drain, which keeps the journal too.
+	mutation.JournalGoesOn: {"partition/flushing", "TestTranscripts"},
 	// Needs a failed sync or a power loss between a drain and a concurrent sync.
 	mutation.DrainAlone: {"partition/flushing", "TestTranscripts"},
 	// Needs two leaders with different records at the same offsets, and the older one elected again.

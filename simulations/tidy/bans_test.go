@@ -37,6 +37,7 @@ var grants = []struct{ where, what, why string }{
 	{"actors/record", "sync", "pools of compression coders (sync.Pool only)"},
 	{"actors/record/reuse.go", "time.Now", "detects a synctest bubble; no result depends on it"},
 	{"actors/batches/gaps.go", "sync.Mutex", "franz-go's group callbacks run on its own goroutines"},
+	{"actors/mutation/on.go", "os", "reads TEST_MUTATION, only with the build tag mutate"},
 	{"actors/clienttime/restore.go", "time.After", "retries a request of franz-go, which is never simulated"},
 	{"actors/clienttime/restore.go", "select", "the retry ends with its context"},
 	{"actors/schema/codec", "sync.RWMutex", "a client library: its callers share the schema cache"},
