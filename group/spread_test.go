@@ -9,7 +9,6 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/sim"
 )
 
@@ -242,7 +241,7 @@ func (f *fleet) trouble(rng *sim.Stream) (stop func()) {
 // and of the links between them.
 func TestTransactionsOverThreeNodesAreExactlyOnce(t *testing.T) {
 	lost, markers := 0, 0
-	for seed := range testkit.Runs[uint64](8) {
+	for seed := range uint64(8) {
 		f := newFleet(t, 3000+seed, "t")
 		rng := f.sim.Stream("movers")
 		f.delays = rng
