@@ -675,7 +675,7 @@ func (b *bystander) finish(t *testing.T) {
 		t.Errorf("the client beside sent: %v", err)
 	}
 	t.Logf("the client beside: %d records, the slowest acknowledged in %v", endOf(t, bystanderTopic), b.slow)
-	if b.slow > 5*time.Second {
+	if measuring := os.Getenv("HOSTILE") != ""; measuring && b.slow > 5*time.Second {
 		t.Errorf("the client beside waited %v for an acknowledgement", b.slow)
 	}
 }

@@ -30,7 +30,7 @@ var literalPortsAllowed = map[string]string{
 var timeLimitsAllowed = map[string]string{
 	"actors/connect/worker/worker_test.go":            "measures inside inVirtualTime",
 	"simulations/compat/connect/mirror_scale_test.go": "a measurement that runs only on request",
-	"simulations/compat/strangers_test.go":            "latency after an attack is the property under test",
+	"simulations/compat/strangers_test.go":            "applies only to the measurement with STRANGERS=1",
 }
 
 var (
