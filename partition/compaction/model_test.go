@@ -12,7 +12,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition/producer"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -526,7 +525,7 @@ func (l *life) checkProducers(when string) {
 // TestCompactionKeepsWhatItMust plays lives that end at any disk operation, by power loss or kill -9, with compactions all along.
 func TestCompactionKeepsWhatItMust(t *testing.T) {
 	rounds, gone := 0, 0
-	for seed := range testkit.Runs[uint64](32) {
+	for seed := range uint64(32) {
 		l := newLife(t, seed)
 		defer func() {
 			if t.Failed() && l != nil {
