@@ -19,12 +19,9 @@ type Killed struct {
 func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	all := All()
 	switch {
-	case m == mutation.RemoteUnfenced:
-		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "tiered-deposed" })
+	case killingScenario[m] != "":
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != killingScenario[m] })
 		seedsMax *= replicatedSeeds
-	case m == mutation.EndOfThePast:
-		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "streams-stale-leader" })
-		seedsMax *= streamedSeeds
 	case m >= mutation.PointSplitsTransactions && m <= mutation.BackupCollectsEarly:
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "backup" })
 		seedsMax *= backupSeeds
@@ -64,6 +61,17 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 		}
 	}
 	return k
+}
+
+// killingScenario names the only scenario that is searched for a mutation, where the others rarely reach its rule.
+var killingScenario = map[mutation.Mutation]string{
+	mutation.RemoteUnfenced:      "tiered-deposed",
+	mutation.EndOfThePast:        "streams-stale-leader",
+	mutation.InstanceNotFenced:   "coordinator-reload",
+	mutation.MarkersNotResumed:   "coordinator-reload",
+	mutation.EpochOutlivesLeader: "quick-restart",
+	mutation.ExpireByCommit:      "e4-offsets-expire",
+	mutation.ExpireNothing:       "e4-offsets-expire",
 }
 
 func runMutated(s Scenario, seed uint64, m mutation.Mutation) *Result {
