@@ -16,7 +16,7 @@ var unitKills = map[mutation.Mutation]struct{ pkg, test string }{
 	mutation.JournalGoesOn: {"partition/flushing", "TestTranscripts"},
 	// Needs a failed sync or a power loss between a drain and a concurrent sync.
 	mutation.DrainAlone: {"partition/flushing", "TestTranscripts"},
-	// Without the record, a returning replica infers the election from the gap in the leader epochs.
+	// Needs an election that loses acknowledged records, and no other rule that reports the loss.
 	mutation.ElectionUnrecorded: {"cluster/controller", "TestElectionsThatMayLoseRecordsAreRecorded"},
 	// Needs two leaders with different records at the same offsets, and the older one elected again.
 	mutation.StrangeEpochAgrees: {"partition/internal/replication", "TestFollowerWithAnEpochThatTheLeaderLacks"},
