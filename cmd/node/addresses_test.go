@@ -6,7 +6,6 @@ import (
 )
 
 func TestAllNodesReturnAtNewAddresses(t *testing.T) {
-	t.Parallel()
 	for _, join := range []string{"n1:10,n2:10,n3:10", "n1:10", "n3:10"} {
 		t.Run(join, func(t *testing.T) {
 			c := newCopies(t, "logs")

@@ -15,7 +15,6 @@ import (
 // With durability=os a power loss takes records that a group has read, and not its offset. Whether the log has grown beyond that again or not, the group
 // reads what was written in their place, and nothing twice.
 func TestANativeConsumerReadsWhatTookThePlaceOfLostRecords(t *testing.T) {
-	t.Parallel()
 	for _, anew := range []int{0, 1, 5} {
 		c := &copies{fleet: newFleet(t, 1)}
 		s := c.ships[0]

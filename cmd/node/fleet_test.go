@@ -53,6 +53,7 @@ type ship struct {
 
 func newFleet(t *testing.T, n int) *fleet {
 	f := &fleet{t: t, world: sim.NewWorld(1, nil)}
+	t.Setenv("SIMULATED_FLEET", "1") // panics in a parallel test, which would share rand.Reader with the others
 	old := rand.Reader
 	rand.Reader = f.world.Stream("crypto")
 	t.Cleanup(func() {
@@ -162,7 +163,6 @@ func (s *ship) create(name string, partitions int32, settings ...protocol.Config
 }
 
 func TestNodesFoundOneClusterWhateverTheyAreStartedBy(t *testing.T) {
-	t.Parallel()
 	for _, c := range []struct{ nodes, expect int }{{1, 1}, {2, 2}, {3, 3}, {5, 3}, {5, 5}} {
 		for _, pause := range []time.Duration{0, 40 * time.Millisecond, 700 * time.Millisecond} {
 			t.Run(fmt.Sprintf("%d of %d, %v apart", c.expect, c.nodes, pause), func(t *testing.T) {

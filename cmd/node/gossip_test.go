@@ -86,7 +86,6 @@ func (s *ship) fill(name string) (led int) {
 }
 
 func TestLyingHintsChangeNothing(t *testing.T) {
-	t.Parallel()
 	f := newFleet(t, 3)
 	hints, rng := &told{}, f.world.Stream("lies")
 	for _, s := range f.ships {

@@ -49,7 +49,6 @@ func (c *copies) expectRedirect(s *ship, want bool) {
 }
 
 func TestAnIsolatedLeaderRedirectsClients(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	c.produce(1)
 	c.world.RunFor(2 * time.Second) // all three vote

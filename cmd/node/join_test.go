@@ -8,7 +8,6 @@ import (
 
 // Nodes that join get their share of the replicas and leaders of the others, also when the controller dies in the middle; a cordoned one gets nothing.
 func TestNodesThatJoinGetTheirShare(t *testing.T) {
-	t.Parallel()
 	f := newFleet(t, 6)
 	more := []protocol.ConfigEntry{
 		{Key: "default.replication.factor", Value: "2"}, {Key: "leader.imbalance.check.interval.seconds", Value: "5"}, {Key: "leader.imbalance.per.broker.percentage", Value: "0"},

@@ -16,7 +16,6 @@ import (
 
 // If heartbeats passed an entry that is on its way, raft would find by each answer that the member lacks it, and send it again.
 func TestALargeEntryCrossesASlowLinkOnce(t *testing.T) {
-	t.Parallel()
 	f := newFleet(t, 3)
 	for _, s := range f.ships {
 		s.boot(3)
@@ -53,7 +52,6 @@ func TestALargeEntryCrossesASlowLinkOnce(t *testing.T) {
 
 // Nobody waits for the answer to it, and the goodbye follows at once.
 func TestTheLastCommitOfManyPartitionsComesBeforeTheGoodbye(t *testing.T) {
-	t.Parallel()
 	f := newFleet(t, 1)
 	s := f.ships[0]
 	s.boot(1)

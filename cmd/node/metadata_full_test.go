@@ -8,7 +8,6 @@ import (
 )
 
 func TestVoterWithAFullDiskDoesNotBlockTheOthers(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	c.produce(2)
 	c.world.RunFor(time.Second)

@@ -58,7 +58,6 @@ func (c *copies) votes(s *ship) {
 }
 
 func TestNodeRejoinsAfterDamageToItsMetadataLog(t *testing.T) {
-	t.Parallel()
 	for _, suffix := range []string{"", ".log", ".checkpoint", "quorum-state", "leader-epoch-checkpoint"} {
 		for _, fault := range []string{"missing", "empty", "stale", "corrupt"} {
 			for victim := range 2 { // the founder and a node that joined
@@ -95,7 +94,6 @@ func TestNodeRejoinsAfterDamageToItsMetadataLog(t *testing.T) {
 }
 
 func TestNodeRejoinsAfterItsMetadataDiskIsReplaced(t *testing.T) {
-	t.Parallel()
 	for victim := range 2 {
 		c := newCopies(t, "a,b")
 		c.produce(2)

@@ -13,7 +13,6 @@ import (
 
 // TestClientsFollowTheCluster in the simulated world: partitions that are made later, leaders that die, all nodes away.
 func TestClientsFollowTheCluster(t *testing.T) {
-	t.Parallel()
 	f := newFleet(t, 3)
 	for _, s := range f.ships {
 		s.boot(3)

@@ -68,7 +68,6 @@ func (f *fleet) on(topic string, number int32, nodes ...protocol.NodeID) {
 
 // A partition that moves leaves nothing behind; one that comes back at once begins anew.
 func TestPartitionsMoveFromNodeToNode(t *testing.T) {
-	t.Parallel()
 	f := newFleet(t, 4)
 	for _, s := range f.ships {
 		s.boot(4)
@@ -118,7 +117,6 @@ func TestANodeThatWasAwayGivesUpWhatMoved(t *testing.T) {
 
 // A cluster that one node founded keeps its groups when that node is lost: their topics get replicas when others join.
 func TestTopicsOfOneNodeGetReplicasWhenOthersJoin(t *testing.T) {
-	t.Parallel()
 	f := newFleet(t, 3)
 	more := []protocol.ConfigEntry{{Key: "default.replication.factor", Value: "3"}, {Key: "leader.imbalance.check.interval.seconds", Value: "5"}, {Key: "leader.imbalance.per.broker.percentage", Value: "0"}}
 	for _, s := range f.ships {

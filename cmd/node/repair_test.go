@@ -187,7 +187,6 @@ func (c *copies) same() {
 
 // A bit flips under a running node, in what it has checked before, and is found when it is to be copied: on every node, the controller among them.
 func TestWhatRotsUnderARunningNodeIsNotCopied(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	c.produce(10)
 	for _, s := range c.ships {
@@ -222,7 +221,6 @@ func TestWhatRotsUnderARunningNodeIsNotCopied(t *testing.T) {
 // A bit flips on one of three disks, again and again, while its node is down, after a crash or a clean stop. Whoever comes across it, the replica that has
 // it withdraws and gets the batch from another one; nothing acknowledged is lost or changed anywhere.
 func TestDamageOnOneDiskIsRepairedFromAnother(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	led, followed := 0, 0
 	for round := 0; round < 12 || led == 0 && round < 60; round++ { // where a bit rots is chance
@@ -261,7 +259,6 @@ func TestDamageOnOneDiskIsRepairedFromAnother(t *testing.T) {
 // A disk of one node fails while most of what is on it is idle. What it led others lead, nobody counts on it, and the node goes on with its other one; after
 // a restart with a disk that works all is as before.
 func TestAFailedDirectoryIsLedByOthers(t *testing.T) {
-	t.Parallel()
 	for _, op := range []sim.Op{sim.OpAny, sim.OpWrite} { // a disk that is gone, and one that can still be read
 		c := newCopies(t, "a,b")
 		c.ships[0].create("idle", 24)
@@ -328,7 +325,6 @@ func TestAFailedDirectoryIsLedByOthers(t *testing.T) {
 
 // Somebody deletes the directory of a partition while its node is down.
 func TestAReplicaWhoseDirectoryIsGoneIsFilledAgain(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	c.produce(5)
 	for _, s := range c.ships {
@@ -346,7 +342,6 @@ func TestAReplicaWhoseDirectoryIsGoneIsFilledAgain(t *testing.T) {
 
 // Whoever has no room for what clients send does not keep them from those who have. When there is room again all have everything.
 func TestANodeWithAFullDiskGivesWay(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	c.produce(5)
 	full := c.ships[1]
@@ -369,7 +364,6 @@ func TestANodeWithAFullDiskGivesWay(t *testing.T) {
 // Those in sync with a leader have to have what it acknowledges. One that has no room is so no more, as soon as it says so and not when it has been behind for long.
 // It is in sync again until the next record comes, for it has all there is, if there is room for its metadata.
 func TestAFullDiskHoldsNobodyUp(t *testing.T) {
-	t.Parallel()
 	for name, fill := range map[string]func(*sim.Disk){
 		"no byte": func(d *sim.Disk) { d.Capacity = d.Used() },
 		"none for the topic": func(d *sim.Disk) {
@@ -438,7 +432,6 @@ func TestAFullDiskHoldsNobodyUpOnceAnotherNodeIsBack(t *testing.T) {
 // After a crash, a log with a hole before intact batches waits for the other replicas. A shutdown in that time leaves
 // the log untouched and the directory without its marker, so that the next start continues the repair.
 func TestAShutdownLeavesAnUnfinishedRecoveryToTheNextStart(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	c.produce(40)
 	s := c.ships[0]

@@ -19,7 +19,6 @@ func (c *copies) restartWith(s *ship, more ...string) {
 }
 
 func TestSettingsChangeWhenAllNodesAgree(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	expect := func(topic string, factor int16, minISR int32) {
 		t.Helper()
@@ -51,7 +50,6 @@ func TestSettingsChangeWhenAllNodesAgree(t *testing.T) {
 }
 
 func TestThePeerSecretIsIntroducedAndRotatedNodeByNode(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "logs")
 	for _, round := range [][]string{
 		{"peer.secret.accepted", "old"},

@@ -125,7 +125,6 @@ func (r *registries) mustLog(s *ship, prefix string) {
 }
 
 func TestSchemaStoreCreatesItsTopicAtTheFirstRecord(t *testing.T) {
-	t.Parallel()
 	r := newRegistries(t)
 	for _, text := range []string{"a", strings.Repeat("b", 7<<20)} {
 		r.mustRead("", r.ships...)
@@ -218,7 +217,6 @@ func TestSchemaStoreDoesNotGuessTheOutcomeOfAnAppend(t *testing.T) {
 }
 
 func TestSchemaStoreReloadsAfterAnUncleanElection(t *testing.T) {
-	t.Parallel()
 	r := newRegistries(t)
 	leader, stale, reader := r.ships[0], r.ships[1], r.ships[2]
 	r.command(reader, &protocol.CreateTopics{Topics: []protocol.NewTopic{{

@@ -172,7 +172,6 @@ func (f *farm) dirOf(topic string) string {
 }
 
 func TestReplicaOfARemovedNodeWaitsForOneDiskWithRoom(t *testing.T) {
-	t.Parallel()
 	f := newFarm(t, 4, 30, 30)
 	f.topic("t", 40, 1, 2, 3)
 	f.startSmall()
@@ -192,7 +191,6 @@ func TestReplicaOfARemovedNodeWaitsForOneDiskWithRoom(t *testing.T) {
 }
 
 func TestJoiningNodeGetsOnlyWhatFits(t *testing.T) {
-	t.Parallel()
 	f := newFarm(t, 3, 25)
 	for _, name := range []string{"a", "b", "c", "d", "e", "f"} {
 		f.topic(name, 10, 1, 2)
@@ -250,7 +248,6 @@ func TestMoveBetweenDirectoriesDoesNotFillOne(t *testing.T) {
 }
 
 func TestReplicasLeaveAFullDirectory(t *testing.T) {
-	t.Parallel()
 	f := newFarm(t, 4, 100, 50)
 	f.startSmall()
 	f.topic("t", 10, 1, 2, 4)
@@ -269,7 +266,6 @@ func TestReplicasLeaveAFullDirectory(t *testing.T) {
 }
 
 func TestRepairedPartitionRegainsItsRack(t *testing.T) {
-	t.Parallel()
 	f := newFarm(t, 4, 100)
 	for i, s := range f.ships {
 		s.more = append(s.more, protocol.ConfigEntry{Key: "broker.rack", Value: "aabc"[i : i+1]})

@@ -30,7 +30,6 @@ func (s *ship) recoverInto(clusterID string) string {
 
 // Node 1 is behind, and its metadata has it in every ISR.
 func TestRecoveryFromStaleMetadataFencesOldVotersAndKeepsEveryRecord(t *testing.T) {
-	t.Parallel()
 	c := newCopies(t, "a,b")
 	c.produce(2)
 	c.world.RunFor(time.Second)

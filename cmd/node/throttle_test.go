@@ -31,7 +31,6 @@ func (s *ship) configure(of protocol.ResourceType, name, key, value string) {
 // A partition moves at the rate that is set for its leader or for the node that gets it, and at once when the rate is gone. Meanwhile it is written, and those
 // in sync keep up.
 func TestPartitionsMoveAtTheRateThatIsSet(t *testing.T) {
-	t.Parallel()
 	for _, side := range []string{"leader", "follower"} {
 		t.Run(side, func(t *testing.T) {
 			const rate = 5000

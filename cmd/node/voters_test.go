@@ -11,7 +11,6 @@ import (
 
 // Node 1 is not a voter: it neither counts towards the bootstrap nor blocks it with its low ID.
 func TestOnlyAllVotersBootstrap(t *testing.T) {
-	t.Parallel()
 	for last := 1; last < 4; last++ {
 		f := newFleet(t, 4)
 		for i, s := range f.ships {
@@ -31,7 +30,6 @@ func TestOnlyAllVotersBootstrap(t *testing.T) {
 }
 
 func TestDrainedVotersAreReplacedBeforeTheyStop(t *testing.T) {
-	t.Parallel()
 	for _, c := range []struct{ nodes, leaving int }{{5, 2}, {6, 3}, {2, 1}} {
 		f, founders := newFleet(t, c.nodes), min(3, c.nodes)
 		for _, s := range f.ships[:founders] { // node 1 becomes the controller
