@@ -1,7 +1,6 @@
 package node
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -53,11 +52,8 @@ type ship struct {
 
 func newFleet(t *testing.T, n int) *fleet {
 	f := &fleet{t: t, world: sim.NewWorld(1, nil)}
-	t.Setenv("SIMULATED_FLEET", "1") // panics in a parallel test, which would share rand.Reader with the others
-	old := rand.Reader
-	rand.Reader = f.world.Stream("crypto")
+	seedRandom(t, f.world.Stream("crypto"))
 	t.Cleanup(func() {
-		rand.Reader = old
 		for _, violation := range f.world.Failures() {
 			t.Error(violation)
 		}
