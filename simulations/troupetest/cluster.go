@@ -316,7 +316,7 @@ func (c *Cluster) CreateTopic(name string, partitions int) {
 // Leader is the node that leads a partition, once there is one that is up.
 func (c *Cluster) Leader(topic string, partition int) (id int) {
 	c.t.Helper()
-	testkit.Until(c.t, fmt.Sprintf("somebody leads partition %d of %s", partition, topic), func() bool {
+	testkit.Until(c.t, fmt.Sprintf("partition %d of %s has a leader", partition, topic), func() bool {
 		img := c.any().Images().Load()
 		if t, ok := img.Topic(topic); ok {
 			if p, ok := t.Partition(int32(partition)); ok {

@@ -263,7 +263,7 @@ func madeAnew(ctx context.Context, t *testing.T, login mirror.Login, config conn
 	if _, err := up.DeleteTopic(ctx, "emptied"); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Until(t, "it is made anew", func() bool {
+	testkit.Until(t, "it is recreated", func() bool {
 		_, err := up.CreateTopic(ctx, 1, 1, nil, "emptied")
 		return err == nil
 	})
