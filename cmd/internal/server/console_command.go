@@ -131,7 +131,8 @@ func workerUpstream(a *shell.App, address string) (u adminapi.Upstream, _ error)
 		u.User, u.Password = a.SASL.User, a.SASL.Password
 	}
 	at.User = nil // errors show the URL
-	u.URL, u.Transport = at.String, httpclient.ForHost(at.Hostname(), httpclient.Network{TLS: secure()})
+	u.URL = at.String
+	u.Transport = httpclient.ForHost(at.Hostname(), httpclient.Network{TLS: secure(), DirectFirst: true})
 	return u, nil
 }
 

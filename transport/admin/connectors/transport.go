@@ -26,6 +26,8 @@ func ParseAddress(address string) (_ *url.URL, ok bool) {
 type WorkerOptions struct {
 	// TLS, unless nil, is called for an https URL.
 	TLS func() (*tls.Config, error)
+	// DirectFirst is that of httpclient.Network. It applies together with TLS.
+	DirectFirst bool
 	// Timeout and FollowRedirects are those of httpclient.Options.
 	Timeout         time.Duration
 	FollowRedirects bool
@@ -41,7 +43,8 @@ func NewWorker(at *url.URL, o WorkerOptions) (Worker, error) {
 		if err != nil {
 			return Worker{}, err
 		}
-		transport = httpclient.ForHost(at.Hostname(), httpclient.Network{TLS: secure, SingleUse: true})
+		network := httpclient.Network{TLS: secure, SingleUse: true, DirectFirst: o.DirectFirst}
+		transport = httpclient.ForHost(at.Hostname(), network)
 	}
 	if o.RebalanceWait > 0 {
 		transport = rebalanceRetry{transport, o.RebalanceWait}
@@ -68,12 +71,9 @@ func (t rebalanceRetry) RoundTrip(r *http.Request) (*http.Response, error) {
 		if !sleep.For(r.Context(), rebalancePoll) {
 			return nil, r.Context().Err()
 		}
-		r = r.Clone(r.Context())
-		if r.GetBody != nil {
-			r.Body, err = r.GetBody()
-			if err != nil {
-				return nil, err
-			}
+		r, err = httpclient.Rewind(r)
+		if err != nil {
+			return nil, err
 		}
 	}
 }
