@@ -54,7 +54,8 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) error {
 	}
 	found, err := s.tail.resume(position, sum)
 	if err == nil && !found {
-		s.log.Warn("possible data loss: the file being read no longer exists; any unread lines are lost", "file", s.tail.path, "position", position)
+		s.log.Warn("possible data loss: the file being read no longer exists; any unread lines are lost", "file", s.tail.path, "position", position,
+			connect.StatusAttribute, true)
 	}
 	return err
 }
@@ -120,6 +121,7 @@ func (s *source) add(records []connect.Record, line []byte) ([]connect.Record, e
 		records = append(records, r)
 	case s.tolerant:
 		s.log.Warn("skipped a line", "file", s.tail.path, "end", s.tail.at, "error", err)
+		connect.Warn(s.log, "invalid lines of %s were skipped; the worker's log lists them", s.tail.path)
 	default:
 		return nil, textfile.Errorf(s.tail.file.Name(), s.tail.lineNumber(),
 			"%w (the line ends at byte %d); errors.tolerance=all skips such lines, and format=raw keeps their bytes",

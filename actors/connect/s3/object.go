@@ -29,6 +29,8 @@ type object struct {
 	sent     int64 // the bytes of all parts
 	done     bool
 	lost     bool // the server no longer has the parts, and neither does the sink
+
+	firstTimestamp int64 // of the first record
 }
 
 // partMin is the minimum size of a part other than the last. Source: the limits of Amazon S3.
@@ -63,7 +65,7 @@ func (o *object) sendPart(ctx context.Context, size int) error {
 	api, bucket := o.store.client.API, o.store.bucket
 	if o.upload == "" {
 		err := o.store.do(ctx, s3client.Put("CreateMultipartUpload", o.key), func(ctx context.Context) (err error) {
-			o.upload, err = api.NewMultipartUpload(ctx, bucket, o.key, o.store.creates)
+			o.upload, err = api.NewMultipartUpload(ctx, bucket, o.key, o.putOptions())
 			return err
 		})
 		if err != nil {
@@ -96,11 +98,15 @@ func (o *object) noteLoss(err error) error {
 
 // complete makes the whole object visible.
 func (o *object) complete(ctx context.Context) (err error) {
-	switch {
-	case o.done:
-	case o.upload == "":
+	if o.done {
+		return nil
+	}
+	if err := o.checkOverwrite(ctx); err != nil {
+		return err
+	}
+	if o.upload == "" {
 		err = o.put(ctx)
-	default:
+	} else {
 		err = o.completeUpload(ctx)
 	}
 	o.done = err == nil
@@ -112,7 +118,7 @@ func (o *object) put(ctx context.Context) error {
 	md5Base64, sha256Hex := checksums(data)
 	return o.store.do(ctx, s3client.Put("PutObject", o.key), func(ctx context.Context) error {
 		_, err := o.store.client.API.PutObject(ctx, o.store.bucket, o.key, bytes.NewReader(data), int64(len(data)),
-			md5Base64, sha256Hex, o.store.creates)
+			md5Base64, sha256Hex, o.putOptions())
 		return err
 	})
 }

@@ -184,6 +184,7 @@ func (s *sink) take(ctx context.Context, p *partition, r *connect.Record) error 
 	f := p.files[directory]
 	if f == nil {
 		f = &file{offset: r.Offset, object: &object{store: s.store, key: objectName(s.dir, directory, r, s.format.extension)}, schema: r.Value.Schema}
+		f.object.firstTimestamp = r.Timestamp
 		if f.encoder, err = s.format.begin(f.object, r.Value.Schema); err != nil {
 			return s.report(r, err)
 		}
