@@ -26,7 +26,7 @@ RELEASES := $(foreach commit,48bb784 97e47132 3284c55b 5ccac8cc,$(CACHE)/release
 # The first release has no clusters, and so no rolling upgrade.
 CLUSTERED := $(filter-out $(firstword $(RELEASES)),$(RELEASES))
 
-# `go test` with a report of the skips. TOTALS names a file that collects the summary lines.
+# `go test` with a report of the skips. TOTALS names a file that collects the failures and summary lines.
 TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
 # More packages and tests at once than there are CPUs, since tests also wait.
 JOBS      ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)

@@ -22,7 +22,7 @@ const allowlistFile = ".ci/allowed-skips"
 
 func main() {
 	full := flag.Bool("full", false, "let the tests download and run Java programs")
-	totals := flag.String("totals", "", "append the summary line to this `file`")
+	totals := flag.String("totals", "", "append the failures and the summary line to this `file`")
 	flag.Parse()
 	failed, err := run(*full, *totals, flag.Args())
 	if err != nil {
@@ -52,7 +52,7 @@ func run(full bool, totals string, args []string) (failed bool, err error) {
 	}
 	summary := r.finish()
 	if totals != "" {
-		err = appendLine(totals, summary)
+		err = appendLine(totals, r.failures()+summary)
 	}
 	return len(r.failed) > 0, err
 }

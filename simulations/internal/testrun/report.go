@@ -30,11 +30,15 @@ type report struct {
 	output  map[testID][]string // of the tests and packages that have not ended
 	passed  int
 	failed  []string
+	causes  map[string]string   // excerpts of the output, by entry of failed
 	skipped map[string][]testID // by reason
 }
 
 func newReport(out io.Writer, policy skipPolicy) *report {
-	return &report{out: out, policy: policy, output: map[testID][]string{}, skipped: map[string][]testID{}}
+	return &report{
+		out: out, policy: policy,
+		output: map[testID][]string{}, causes: map[string]string{}, skipped: map[string][]testID{},
+	}
 }
 
 func (r *report) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.out, format, args...) }
@@ -108,6 +112,16 @@ func (r *report) endPackage(id testID, e event) {
 func (r *report) fail(id testID) {
 	r.printf("%s", strings.Join(r.output[id], ""))
 	r.failed = append(r.failed, id.String())
+	r.causes[id.String()] = excerpt(r.output[id])
+}
+
+// failures lists the failed tests and packages with their causes.
+func (r *report) failures() string {
+	var text strings.Builder
+	for _, failure := range r.failed {
+		fmt.Fprintf(&text, "FAIL  %s\n%s", failure, r.causes[failure])
+	}
+	return text.String()
 }
 
 var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.+)`)
@@ -135,9 +149,7 @@ func (r *report) finish() string {
 	if r.passed+len(r.failed) == 0 {
 		r.failed = append(r.failed, "no test ran")
 	}
-	for _, failure := range r.failed {
-		r.printf("FAIL  %s\n", failure)
-	}
+	r.printf("%s", r.failures())
 	summary := fmt.Sprintf("%d passed, %d failed, %d skipped", r.passed, len(r.failed), skipped)
 	r.printf("%s\n", summary)
 	return summary

@@ -44,3 +44,20 @@ func TestOutputOfAnUnfinishedTestIsShown(t *testing.T) {
 		t.Errorf("error %v, failed %v, output %q", err, r.failed, &out)
 	}
 }
+
+func TestFailuresAreListedWithTheirCause(t *testing.T) {
+	frame := module + "p/a.go:7"
+	for cause, output := range map[string][]string{
+		"a_test.go:1: got 2":          {"=== RUN TestA", "  a_test.go:1: got 2", "--- FAIL: TestA"},
+		"panic: boom\n      " + frame: {"  a_test.go:1: started", "panic: boom", "\truntime/panic.go:1", "\t" + frame},
+	} {
+		r := newReport(&strings.Builder{}, skipPolicy{})
+		for _, line := range output {
+			r.add(event{Action: "output", Package: "p", Test: "TestA", Output: line + "\n"})
+		}
+		r.add(event{Action: "fail", Package: "p", Test: "TestA"})
+		if got := r.failures(); got != "FAIL  p TestA\n      "+cause+"\n" {
+			t.Errorf("got %q, want the cause %q", got, cause)
+		}
+	}
+}
