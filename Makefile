@@ -10,9 +10,10 @@ TAGS    ?=
 FASTGO  := GOGC=400 $(GO)
 BUILD   := $(FASTGO) build -tags '$(TAGS)' -ldflags '$(LDFLAGS)'
 
-# One set of build flags for every target, so that each package is compiled once.
+# One set of build flags for every target, so that each package is compiled once. No target runs a debugger, and
+# debug information slows the compiler and the linker down.
 export CGO_ENABLED := 0
-export GOFLAGS     := $(sort $(shell $(GO) env GOFLAGS) -trimpath -buildvcs=false)
+export GOFLAGS     := -trimpath -buildvcs=false -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 # Property tests draw the same inputs in every run. RAPID_SEED=0 draws new ones.
 export RAPID_SEED  ?= 1
@@ -32,24 +33,29 @@ TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/inter
 JOBS      ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 PARALLEL  ?= 8
 TESTFLAGS := -vet=off -count=1 -timeout 30m -p $(JOBS) -exec 'env -u GOGC'
-# The seed is in -exec because that is part of the key of Go's result cache.
-UNITFLAGS := -vet=off -timeout 30m -p $(JOBS) -parallel $(PARALLEL) -exec 'env RAPID_SEED=$(RAPID_SEED)'
+# The seed is in -exec because that is part of the key of Go's result cache. With madvdontneed=0, a test reuses freed
+# memory without page faults.
+UNITENV   := RAPID_SEED=$(RAPID_SEED) GOGC=200 GODEBUG=madvdontneed=0,$(GODEBUG)
+UNITFLAGS := -vet=off -timeout 30m -p $(JOBS) -parallel $(PARALLEL) -exec 'env $(UNITENV)'
 # Outside CI, `make test` reuses the results of unchanged packages unless COUNT=1, and randomized tests try fewer
 # seeds unless SHORT is empty.
 COUNT     ?= $(if $(CI)$(filter 0,$(RAPID_SEED)),1)
 SHORT     ?= $(if $(CI),,1)
+# It also keeps the linked test binaries, unless LINKED is empty.
+LINKED    ?= $(if $(CI),,bin/tests)
+LINKFLAGS  = $(if $(LINKED),-toolexec '"$(CURDIR)/.ci/link-cache" "$(abspath $(LINKED))"')
 # The tests that start other processes or simulate whole clusters belong to test-full. The slowest come first.
 INTEGRATION := $(addprefix ./simulations/,compat/connect compat/pipelines compat/console)
 INTEGRATION += $(addprefix ./simulations/,chaos/... compat/... process wire)
 SIMULATED   := ./simulations/scenarios
 COMPAT      := ./simulations/internal/releases
 DEPLOY      := ./simulations/internal/deploy
-SLOWEST     := ./cmd/cli ./cmd/node
+SLOWEST     := ./cmd/cli ./cmd/node ./transport/native ./transport/kafka ./transport/admin/migrate
 UNIT         = $(filter-out $(shell $(GO) list -find $(INTEGRATION) $(SIMULATED) $(COMPAT) $(DEPLOY)), \
 	$(shell $(GO) list -find $(SLOWEST) ./...))
 # One build of the simulator serves its tests, its seeds and the mutations.
 SIMTAGS   := mutate,invariants
-RACEFLAGS := -race -gcflags=all=-dwarf=false -tags invariants
+RACEFLAGS := -race -tags invariants
 
 # what `make dist` builds for; when the files in its packages say that they were made; what packs them
 ARCHES  ?= amd64 arm64
@@ -149,7 +155,7 @@ test:  ## the tests that need only Go
 	@echo 'skipped: needs Helm, Kubernetes and docker-compose: run by make deploy-test'
 	@printf '    %s\n' $(DEPLOY)
 	@$(if $(SHORT),echo 'randomized tests try fewer seeds than in CI: make test SHORT= tries all')
-	@$(TESTRUN) -- $(UNITFLAGS) $(if $(COUNT),-count=$(COUNT)) $(if $(SHORT),-short) $(UNIT)
+	@$(TESTRUN) -- $(UNITFLAGS) $(LINKFLAGS) $(if $(COUNT),-count=$(COUNT)) $(if $(SHORT),-short) $(UNIT)
 
 unit: test
 

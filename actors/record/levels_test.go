@@ -142,6 +142,7 @@ func recordsOf(t testing.TB, count, size int) Batch {
 	block := make([]byte, count/2*size)
 	_, _ = noise.Read(block)
 	b := NewBuilder(Options{})
+	b.records = make([]byte, 0, count*(size+32)) // growing it would copy gigabytes
 	for i := range count {
 		at := i % (count / 2) * size
 		b.Append(int64(i), []byte("key"), block[at:at+size], nil)
