@@ -33,13 +33,11 @@ TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/inter
 JOBS      ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 PARALLEL  ?= 8
 TESTFLAGS := -vet=off -count=1 -timeout 30m -p $(JOBS) -exec 'env -u GOGC'
-# The seed is in -exec because that is part of the key of Go's result cache. With madvdontneed=0, a test reuses freed
-# memory without page faults.
-UNITENV   := RAPID_SEED=$(RAPID_SEED) GOGC=200 GODEBUG=madvdontneed=0,$(GODEBUG)
-UNITFLAGS := -vet=off -timeout 30m -p $(JOBS) -parallel $(PARALLEL) -exec 'env $(UNITENV)'
+# No -exec here: it disables Go's result cache.
+UNITFLAGS := -vet=off -timeout 30m -p $(JOBS) -parallel $(PARALLEL)
 # Outside CI, `make test` reuses the results of unchanged packages unless COUNT=1, and randomized tests try fewer
-# seeds unless SHORT is empty.
-COUNT     ?= $(if $(CI)$(filter 0,$(RAPID_SEED)),1)
+# seeds unless SHORT is empty. RAPID_SEED is not part of the cache key, so only its default is cached.
+COUNT     ?= $(if $(CI)$(filter-out 1,$(RAPID_SEED)),1)
 SHORT     ?= $(if $(CI),,1)
 # It also keeps the linked test binaries, unless LINKED is empty.
 LINKED    ?= $(if $(CI),,bin/tests)
