@@ -128,6 +128,7 @@ func (a *replicaActor) planCatchUp(p *protocol.HostedPartition, h *tiering.Head,
 		Start: a.log.StartOffset(), End: a.log.EndOffset(), Epochs: a.log.Epochs(), Truncations: p.Truncations,
 		Own: a.ownRecords(),
 	}
+	local.Uncompacted = local.Own == wholeLog
 	local.HighWatermark = min(max(a.machine.HighWatermark(), a.stands().HighWatermark), local.End)
 	common, ahead := local.Ahead(h)
 	// Without owning the store, the replica gives up no record that only it has.

@@ -13,6 +13,9 @@ type Local struct {
 	Truncations []protocol.Truncation
 	// Own is the offset from which the head does not have the local records, whatever the epochs say, or nil.
 	Own *int64
+	// Uncompacted says that the head's former owner has compacted records which this log keeps. The log then wins
+	// whatever its high watermark, which a replica may not know until it has led.
+	Uncompacted bool
 }
 
 // ordered returns where the head must end because of a truncation that it has not seen, or its end.
@@ -59,6 +62,8 @@ func (l Local) Ahead(h *Head) (common int64, ahead bool) {
 	}
 	switch {
 	case l.ordered(h) < h.End, h.End <= l.Start, last > int32(h.LeaderEpoch):
+		return 0, false
+	case l.Uncompacted && l.End > l.Start:
 		return 0, false
 	case h.End > l.End:
 		common = l.common(h)

@@ -80,3 +80,20 @@ func TestDiverges(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUncompactedLogWinsBeforeItKnowsItsHighWatermark(t *testing.T) {
+	w := confirmed(t)
+	w.upload(0, 10, 20)
+	for name, c := range map[string]struct {
+		local Local
+		ahead bool
+	}{
+		"uncompacted records": {Local{End: 10, Uncompacted: true}, false},
+		"uncommitted records": {Local{End: 10}, true},
+		"no records":          {Local{Start: 10, End: 10, Uncompacted: true}, true},
+	} {
+		c.local.Own = new(int64)
+		_, ahead := c.local.Ahead(w.head())
+		equal(t, name, ahead, c.ahead)
+	}
+}
