@@ -77,7 +77,13 @@ func TestBackupsGoOnInAnEmptiedStore(t *testing.T) {
 	w.awaitPoint()
 	w.must(os.Rename(filepath.Join(w.bucket, "backups"), filepath.Join(w.bucket, "gone")))
 	w.awaitPoint()
-	w.restored(w.awaitPoint()).expect("t", numbers(0, 300)...)
+	req := requestFor(w.awaitPoint())
+	req.ID = restore.NewID(1)
+	// A catalog write that was in flight can leave an entry of the lost series in the emptied store.
+	req.Series = w.status().Series
+	p, err := w.plan(req)
+	w.must(err)
+	launch(t, troupetest.Restore(p.Restore)).expect("t", numbers(0, 300)...)
 }
 
 func TestRemovedRecordsLeaveTheBackupWithItsRestorePoints(t *testing.T) {
