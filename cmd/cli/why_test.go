@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 )
@@ -22,23 +23,30 @@ func TestWhyAsksTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer producer.Close()
-	if err := errors.Join(producer.BeginTransaction(), producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr()); err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]string{"g": "group", "t": "topic", "tx": "transaction", "reader": "client"} {
+	explain := func(name, want string) error {
 		out, errs, code := command(t, "", "why "+name+" -o json --look 1ms -b "+addr) // with a clock that goes
 		var got diagnose.Reasons
-		if err := json.Unmarshal([]byte(out), &got); err != nil || code != 0 || len(got) == 0 || got[0].Of != want || got[0].Name != name {
-			t.Errorf("%s: exit %d, %v: %s%s", name, code, err, out, errs)
-		}
+		err := json.Unmarshal([]byte(out), &got)
+		ok := err == nil && code == 0 && len(got) > 0 && got[0].Of == want && got[0].Name == name
+		return testkit.Expect(ok, "%s: exit %d, %v: %s%s", name, code, err, out, errs)
+	}
+	if err := errors.Join(explain("g", "group"), explain("t", "topic"), explain("reader", "client")); err != nil {
+		t.Error(err)
 	}
 	if out, _, _ := command(t, "", "why g -o json --look 1ms -b "+addr); !strings.Contains(out, "nothing is wrong") {
 		t.Errorf("one member joined, and that is all: %s", out)
 	}
+	// An open transaction is healthy only while it is young, so each attempt has its own.
+	testkit.Eventually(t, func() error {
+		return errors.Join(
+			producer.BeginTransaction(),
+			producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(),
+			explain("tx", "transaction"),
+			explain("g", "group"),
+			producer.EndTransaction(t.Context(), kgo.TryAbort),
+		)
+	})
 	if _, errs, code := execute(t, addr, "why txx"); code != shell.ExitNotFound || !strings.Contains(errs, `did you mean "tx"`) {
 		t.Errorf("exit %d: %s", code, errs)
-	}
-	if err := producer.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
-		t.Error(err)
 	}
 }
