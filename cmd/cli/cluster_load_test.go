@@ -1,9 +1,13 @@
 package cli
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -31,13 +35,14 @@ func TestLoadActorsAndMaintenance(t *testing.T) {
 	}
 	says("topic create t -p 3 --replication 3", 0, "created")
 	says("topic create single -p 3 --replication 1", 0, "created")
+	stopTraffic := produceSteadily(t, addrs[0], "t", 1)
 	await("traffic on t:1", func(nodes admin.Nodes) bool {
-		fill(t, addrs[0], 10, 1)
 		return slices.ContainsFunc(nodes, func(n admin.Node) bool {
 			return n.Load != nil && n.Load.BytesIn > 0 && n.Load.Stored > 0 && len(n.Load.Busiest) == 1 &&
 				n.Load.Busiest[0].Topic == "t" && n.Load.Busiest[0].Partition == 1
 		})
 	})
+	stopTraffic()
 
 	says("cluster maintenance 9", shell.ExitNotFound, "no node 9")
 	says("cluster maintenance 1 --dry-run", 0, "would be in maintenance")
@@ -52,4 +57,21 @@ func TestLoadActorsAndMaintenance(t *testing.T) {
 	await("maintenance while down", func(n admin.Nodes) bool { return !n[1].Maintenance && n[2].Maintenance })
 	says("cluster actors --name t --limit 4", 0, "4 of 6 actors\nnode 3 is not included")
 	says("cluster actors --limit 0", shell.ExitUsage, "limit")
+}
+
+// produceSteadily writes to a partition until stop. A load report covers only one interval, so polls can miss a burst.
+func produceSteadily(t *testing.T, addr, topic string, partition int32) (stop func()) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	ctx, stop := context.WithCancel(t.Context())
+	go func() {
+		for ctx.Err() == nil {
+			client.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: partition, Value: make([]byte, 1000)})
+			time.Sleep(20 * time.Millisecond)
+		}
+	}()
+	return stop
 }
