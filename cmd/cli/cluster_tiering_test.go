@@ -55,7 +55,10 @@ func TestALostPartitionDirectoryIsRestoredFromTheStore(t *testing.T) {
 	stop()
 	expect("debug log repair --yes "+filepath.Join(filepath.Dir(found[0]), id+"-1"), shell.ExitNotFound)
 	expect("debug log repair --yes "+found[0], 0, "lost offsets: 0-1")
-	start("--tiered")
+	start("--tiered", "--set", "remote.storage.upload.interval.ms=10")
+	testkit.Until(t, "the shared chunk is rewritten while the local log has the gap", func() bool {
+		return len(testkit.ReadFiles(filepath.Join(dir, "remote", "topics"))) > 0
+	})
 	expect("topic alter t -c local.retention.ms=1", 0)
 	expect("topic describe t -o json", 0, `"local_log_start_offset": 2`)
 	expect("consume t -e", 0, "alpha beta")

@@ -123,7 +123,9 @@ func (m maintainer) gather(j job, then func(tiering.Chunk, error)) {
 		all, _, err = readLocal(j.view.Log, base, end, nil)
 		return err
 	}, func(err error) {
-		if err == nil && end <= j.view.LogEndOffset {
+		// A repaired log has gaps, and the store may have the only copy of their records.
+		complete := int64(len(all.Batches)) >= tiering.Summarize(j.Extents).Bytes
+		if err == nil && complete && end <= j.view.LogEndOffset {
 			then(all, nil)
 			return
 		}
