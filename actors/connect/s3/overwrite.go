@@ -2,12 +2,15 @@ package s3
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"strconv"
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/internal/s3client"
 )
 
@@ -31,9 +34,13 @@ func (o *object) checkOverwrite(ctx context.Context) error {
 		stored = info.UserMetadata[firstTimestampKey]
 		return err
 	})
-	// Any other error means that the object is absent or that the sink may only write. S3 can respond to both with 403.
 	if s3client.IsTransient(err) {
 		return err
+	}
+	// Without s3:ListBucket, S3 also responds with 403 if the object is absent.
+	if errors.Is(err, fs.ErrPermission) {
+		connect.Warn(o.store.log, "the check for existing objects was denied, so a recreated topic may overwrite "+
+			"them: grant s3:GetObject and s3:ListBucket")
 	}
 	if stored == "" || stored == strconv.FormatInt(o.firstTimestamp, 10) {
 		return nil

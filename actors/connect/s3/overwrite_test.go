@@ -3,6 +3,7 @@ package s3
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"strings"
@@ -29,11 +30,26 @@ func TestARestartedTaskKeepsTheObjectsOfARecreatedTopic(t *testing.T) {
 	}
 }
 
-func TestASinkNeedsNoPermissionToRead(t *testing.T) {
-	b := guardedBucket(t, func(w http.ResponseWriter, r *http.Request) bool {
-		return r.Method != http.MethodPut && refuse(w, r, http.StatusForbidden, "AccessDenied")
-	})
-	s := b.sink(connect.Config{"flush.size": "1"})
-	b.put(s, records(0, 1))
-	b.safe(s, 1)
+func TestASinkThatMayNotReadWritesAndWarns(t *testing.T) {
+	for _, denied := range []bool{true, false} {
+		b := guardedBucket(t, func(w http.ResponseWriter, r *http.Request) bool {
+			return denied && r.Method != http.MethodPut && refuse(w, r, http.StatusForbidden, "AccessDenied")
+		})
+		var log strings.Builder
+		task := b.sink(connect.Config{"flush.size": "1"}).task
+		task.Log = slog.New(slog.NewTextHandler(&log, nil))
+		s := &sink{}
+		t.Cleanup(s.Stop)
+		if err := s.Start(t.Context(), task); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.Open(t.Context(), []connect.Partition{zero}); err != nil {
+			t.Fatal(err)
+		}
+		b.put(s, records(0, 1))
+		b.safe(s, 1)
+		if strings.Contains(log.String(), "s3:GetObject") != denied {
+			t.Errorf("reads denied: %t, but the log is %q", denied, log.String())
+		}
+	}
 }

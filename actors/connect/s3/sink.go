@@ -123,6 +123,7 @@ func (s *sink) Start(_ context.Context, task connect.SinkTask) (err error) {
 	if s.store, err = newStore(config); err != nil {
 		return err
 	}
+	s.store.log = task.Log
 	if s.directory, err = partitionerOf(config); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"strings"
 	"time"
@@ -37,6 +38,7 @@ type store struct {
 	bucket  string
 	creates minio.PutObjectOptions
 	timeout time.Duration // of one request with its retries
+	log     *slog.Logger  // of the sink task, or nil
 }
 
 func newStore(config connect.Config) (s *store, err error) {
