@@ -30,6 +30,7 @@ func TestLogRepairNamesTheLostOffsetsAndNeedsConfirmation(t *testing.T) {
 	}{
 		{source, "not the directory of a partition", shell.ExitUsage},
 		{dir + " --dry-run", "lost offsets: 0-1", 0},
+		{dir + " --dry-run", "lower local.retention.ms", 0},
 		{dir, "--yes", shell.ExitUsage},
 		{dir + " --yes", "lost offsets: 0-1", 0},
 		{dir + " --dry-run", "lost offsets: none", 0},

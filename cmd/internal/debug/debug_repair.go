@@ -100,6 +100,10 @@ func repairLog(a *shell.App, dir string, yes, dry bool) (repairedLogs, error) {
 			out.Lost = append(out.Lost, lostOffsets{h.From, h.To - 1})
 		}
 	}
+	if len(out.Lost) > 0 {
+		a.Say("warning: if the topic is tiered, the store may have these records. Consumers, and backups of a " +
+			"compacted or mirrored topic, skip them until local retention has passed the gap: lower local.retention.ms")
+	}
 	if !dry {
 		if err := a.Confirm(yes, "repair "+dir+" and give up these offsets: "+out.lost()); err != nil {
 			return nil, err

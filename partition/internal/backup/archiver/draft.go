@@ -29,6 +29,8 @@ type draft struct {
 	handle  *view.Handle
 	epoch   protocol.LeaderEpoch
 	checked *storage.View
+	// gapEnd is the end of the last local piece that tiered storage has to replace, or 0.
+	gapEnd int64
 
 	// synced is points.Log.Synced. pass is set if the log was started empty on this replica.
 	synced int64

@@ -163,6 +163,7 @@ func (a *agent) prepare(p *plan, h *view.Handle, v *view.View, d *draft, start i
 	if !checked {
 		d.handle = h
 		d.epoch = v.LeaderEpoch
+		d.gapEnd = 0
 		d.pass = nil
 		d.next = nil
 	}
@@ -208,7 +209,7 @@ func remoteBytes(h *tiering.Head, from int64) (bytes int64) {
 
 // backlog returns about how many bytes the draft lacks.
 func (w *work) backlog() (int64, error) {
-	if w.log.End >= w.view.LocalStartOffset() {
+	if w.log.End >= w.localFrom() {
 		return w.view.Log.BytesFrom(w.log.End)
 	}
 	r := view.OfView(w.view).Remote
@@ -245,7 +246,7 @@ func (a *agent) divide(p *plan) {
 }
 
 func (w *work) divide(size, room int64) (total int64) {
-	if w.log.End < w.view.LocalStartOffset() {
+	if w.log.End < w.localFrom() {
 		w.room = min(room, w.bytes+1)
 		return w.room
 	}

@@ -61,7 +61,7 @@ func (a *agent) findRemote(w *work, extents []tiering.Extent, then func(error)) 
 	bucket.Each(len(extents), 1, func(i int, done func(error)) {
 		e := extents[i]
 		switch {
-		case w.room <= 0 || len(w.pieces) >= piecesMax || e.Base >= min(w.bound, w.view.LocalStartOffset()):
+		case w.room <= 0 || len(w.pieces) >= piecesMax || e.Base >= min(w.bound, w.localFrom()):
 			done(nil)
 		case e.IsLost():
 			done(fmt.Errorf("offsets %d to %d are in neither tier: trim the topic past them", e.Base, e.End-1))
@@ -194,7 +194,7 @@ func (a *agent) apply(p *plan, w *work) {
 		epochs, _ = view.EpochsOfBothTiers(w.view)
 	}
 	for _, piece := range w.pieces {
-		if !piece.stored {
+		if !piece.stored || w.rereadFromTier(piece) {
 			break
 		}
 		progress = true

@@ -1,0 +1,57 @@
+package restore_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/backup"
+	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/simulations/troupetest"
+)
+
+// loseAndRepair stops the node, deletes partition 0 of a topic, and gives up its records as 'debug log repair' does.
+func (w *world) loseAndRepair(logDir, topic string) {
+	w.Helper()
+	topics, err := w.admin.ListTopics(w.ctx, topic)
+	w.must(err)
+	partition := protocol.TopicPartition{Topic: protocol.TopicID(topics[topic].ID)}
+	w.Stop(1)
+	w.must(os.RemoveAll(filepath.Join(logDir, storage.DirName(partition))))
+	files, err := osenv.New().LookFS(logDir)
+	w.must(err)
+	defer files.Close()
+	loss, err := storage.FindLoss(files, partition)
+	w.must(err)
+	w.must(loss.Accept())
+}
+
+func TestABackupFillsTheGapOfARepairedLogFromTieredStorage(t *testing.T) {
+	t.Parallel()
+	for name, backupBefore := range map[string]string{"running backup": "true", "new backup": "false"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			w := launch(t, troupetest.Set("log.dirs", dir), troupetest.Set("backup.enable", backupBefore))
+			w.create("t", 1, "remote.storage.enable=true")
+			w.produce("t", numbers(0, 100)...)
+			w.until("all records are tiered", func() bool {
+				last, _ := w.admin.ListLatestRemoteOffsets(w.ctx, "t")
+				return last["t"][0].Offset == 99
+			})
+			if backupBefore == "true" {
+				w.awaitPoint()
+			}
+			w.loseAndRepair(dir, "t")
+			troupetest.Set("backup.enable", "true")(w.Cluster)
+			w.Restart(1)
+			w.client = w.dial()
+			w.produce("t", numbers(100, 120)...)
+			w.awaitPoint()
+			w.mustRestoreTopic(backup.TopicRequest{Topic: "t", As: "u"})
+			w.expect("u", numbers(0, 120)...)
+		})
+	}
+}
