@@ -93,7 +93,7 @@ func TestABrokerThatStallsDoesNotHide(t *testing.T) {
 	var produced atomic.Int64
 	c.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		if produced.Add(1) == 20 {
+		if produced.Add(1) == 1 { // the number of requests depends on the load of the machine
 			time.Sleep(500 * time.Millisecond) // the stall
 		}
 		return nil, nil, false
