@@ -3,10 +3,12 @@ package instance
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -35,6 +37,9 @@ func catchUp(ctx context.Context, cl *kgo.Client, left map[partition]span, take 
 		cancel()
 		if errs := fetches.Errors(); ctx.Err() == nil && len(errs) == 1 && errs[0].Topic == "" && errors.Is(errs[0].Err, context.DeadlineExceeded) { // and nothing else
 			fetches = nil
+			if err := checkTopicsExist(ctx, cl, left); err != nil {
+				return err
+			}
 			maps.DeleteFunc(left, func(p partition, s span) bool { return emptied(ctx, cl, p, s) })
 		}
 		if err := fetches.Err(); err != nil {
@@ -76,4 +81,28 @@ func emptied(ctx context.Context, cl *kgo.Client, p partition, s span) bool {
 		s.next = next
 	}
 	return s.next >= s.end
+}
+
+// checkTopicsExist fails if a topic that is left to read has been deleted. The client would wait for it in silence.
+func checkTopicsExist(ctx context.Context, cl *kgo.Client, left map[partition]span) error {
+	req := kmsg.NewPtrMetadataRequest()
+	listed := map[string]bool{}
+	for p := range left {
+		if !listed[p.topic] {
+			listed[p.topic] = true
+			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &p.topic})
+		}
+	}
+	bounded, cancel := context.WithTimeout(ctx, silenceMost)
+	defer cancel()
+	resp, err := req.RequestWith(bounded, cl)
+	if err != nil {
+		return ctx.Err() // an outage is no reason to start again
+	}
+	for _, topic := range resp.Topics {
+		if topic.ErrorCode == kerr.UnknownTopicOrPartition.Code && topic.Topic != nil {
+			return fmt.Errorf("reading %s: %w", *topic.Topic, kerr.UnknownTopicOrPartition)
+		}
+	}
+	return nil
 }
