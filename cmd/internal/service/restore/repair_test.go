@@ -22,7 +22,7 @@ func (w *world) loseAndRepair(logDir, topic string) {
 	w.must(os.RemoveAll(filepath.Join(logDir, storage.DirName(partition))))
 	files, err := osenv.New().LookFS(logDir)
 	w.must(err)
-	defer files.Close()
+	defer func() { w.must(files.Close()) }()
 	loss, err := storage.FindLoss(files, partition)
 	w.must(err)
 	w.must(loss.Accept())
