@@ -101,8 +101,8 @@ func repairLog(a *shell.App, dir string, yes, dry bool) (repairedLogs, error) {
 		}
 	}
 	if len(out.Lost) > 0 {
-		a.Say("warning: if the topic is tiered, the store may have these records. Consumers, and backups of a " +
-			"compacted or mirrored topic, skip them until local retention has passed the gap: lower local.retention.ms")
+		a.Say("warning: if the topic is tiered, the store may have these records: lower local.retention.ms so that " +
+			"consumers get them. If it is also compacted or mirrored, new restore points may still lack them")
 	}
 	if !dry {
 		if err := a.Confirm(yes, "repair "+dir+" and give up these offsets: "+out.lost()); err != nil {
