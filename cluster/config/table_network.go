@@ -72,7 +72,8 @@ var brokerNetworkKeys = []Key{
 	// A small send buffer keeps what sendfile moves in the processor's cache; a small receive buffer only costs wake-ups, so Kafka's
 	// default of 102400 for both is kept for the first alone.
 	{Name: "socket.send.buffer.bytes", Type: Int, Default: "102400", Enforced: true,
-		Doc: "Socket send buffer size, in bytes; -1 uses the operating system default."},
+		Doc: "Socket send buffer size, in bytes; -1 uses the operating system default, and so do remote " +
+			"clients unless this is set."},
 	{Name: "socket.receive.buffer.bytes", Type: Int, Default: "-1", Enforced: true,
 		Doc: "Socket receive buffer size, in bytes; -1 uses the operating system default."},
 	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", Valid: atLeast(1), Enforced: true,

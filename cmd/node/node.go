@@ -245,6 +245,7 @@ type bounds struct {
 	unpacking     *kafka.Unpacking
 	backlog       *kafka.Backlog
 	memory, lobby *wire.Memory
+	sockets       socketBuffers
 }
 
 func (n *Node) newBounds() bounds {
@@ -264,7 +265,7 @@ func (n *Node) newBounds() bounds {
 				Connections: min(b.MaxConnections, room), PerAddress: int(b.Int("max.connections.per.ip")),
 				CreationRate: int(b.Int("max.connection.creation.rate")), Overrides: n.overrides.limits(b),
 			}
-		})}
+		}), sockets: newSocketBuffers(n.settings)}
 }
 
 // serveKafka opens one listener on every address its host stands for.
@@ -278,7 +279,8 @@ func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds) erro
 		k, err := kafka.Listen(n.server, kafka.ListenerConfig{
 			Name: l.Name, Address: address, Listen: n.config.Listen, RequestMaxBytes: int32(n.settings.SocketRequestMaxBytes), IdleMax: n.settings.ConnectionsMaxIdle,
 			Admission: b.admission, Replies: b.replies, Unpacking: b.unpacking, Backlog: b.backlog, Memory: b.memory, Lobby: b.lobby,
-			SendBuffer: n.settings.SocketSendBufferBytes, ReceiveBuffer: n.settings.SocketReceiveBufferBytes,
+			SendBuffer: b.sockets.send, AutotuneSend: b.sockets.autotuneSend,
+			ReceiveBuffer: b.sockets.receive, ReceiveGrowth: b.sockets.receiveGrowth,
 			Protected: authentication == nil && !demands(session) && n.settings.Protects(),
 			TLS:       session, Principal: principal, Authentication: authentication, TokenMaxBytes: n.settings.TokenMax(l.Name),
 		})

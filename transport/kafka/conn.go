@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/transport/kafka/api"
+	"github.com/troupe-broker/troupe/transport/kafka/internal/socket"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
 
@@ -40,6 +41,8 @@ type conn struct {
 	tcp      net.Conn     // nc, or what is below its TLS session
 	kernel   kernelConn   // of a plain TCP socket
 	first    [1]byte      // the receiver's
+
+	growth socket.Growth // the receiver's
 
 	frame frameClock   // the receiver's
 	held  atomic.Int64 // bytes of the receive buffer, in the lobby
@@ -148,6 +151,8 @@ func (c *conn) recovered() {
 func (c *conn) receive() {
 	defer c.cutter.Close()
 	defer c.recovered()
+	c.sizeBuffers()
+	defer c.growth.Release()
 	err := c.receiveAll()
 	if c.draining.Load() && !c.stopped() {
 		c.finish()
@@ -188,6 +193,7 @@ func (c *conn) receiveAll() error {
 			return err
 		}
 		c.cutter.Filled(n)
+		c.growth.Received(n)
 		c.listener.server.Metrics.BytesIn.Add(int64(n))
 		if err := c.handle(); err != nil {
 			return err

@@ -24,6 +24,7 @@
 //	                      pipelineLargeMax large answers and ShareFetches that wait for actors; then it is not read from
 //	one address           a share of memory and connections that leaves some for others; max.connections.per.ip
 //	all connections       wire.Memory for receive buffers, Admission (max.connections, descriptors, max.connection.creation.rate)
+//	socket buffers        fixed sizes; if autotuned, SendBuffer unsent bytes each and ReceiveGrowth for all
 //	new connections       connection_creation_rate, of one address
 //	other ports           Door: applications at the port for nodes count in all of these
 //	large answers         Replies: worked on by turns while there is room for them; who does not read goes when others wait

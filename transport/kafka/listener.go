@@ -43,6 +43,11 @@ type ListenerConfig struct {
 	FrameTime time.Duration // what the rest of a request may take to arrive, beside its size at frameRate; zero: frameTimeDefault
 	LoginTime time.Duration // what a client may take to say who it is; zero: loginTime
 	SendTime  time.Duration // how long a client may take nothing of what is sent to it; zero: sendTimeDefault
+
+	// AutotuneSend lets the kernel size the send buffers of remote clients. SendBuffer then bounds their unsent bytes.
+	AutotuneSend bool
+	// ReceiveGrowth, if set, is the node's budget for growing the sockets of remote clients beyond ReceiveBuffer.
+	ReceiveGrowth *wire.Memory
 }
 
 // Principal names the client, as type:name, that showed a certificate which is believed. An error ends the connection.
@@ -190,7 +195,6 @@ func (l *Listener) serve(nc net.Conn) {
 		_ = nc.Close()
 		return
 	}
-	l.tune(nc)
 	if c := l.add(nc); c != nil {
 		l.lobby.enter(c)
 		l.open.Go(c.receive)
@@ -216,20 +220,6 @@ func (l *Listener) add(nc net.Conn) *conn {
 		c.drain()
 	}
 	return c
-}
-
-// tune sets what the configuration says about sockets.
-func (l *Listener) tune(nc net.Conn) {
-	tcp, ok := nc.(*net.TCPConn)
-	if !ok {
-		return
-	}
-	if n := l.config.SendBuffer; n > 0 {
-		_ = tcp.SetWriteBuffer(n)
-	}
-	if n := l.config.ReceiveBuffer; n > 0 {
-		_ = tcp.SetReadBuffer(n)
-	}
 }
 
 func (l *Listener) gone(c *conn) {

@@ -29,8 +29,6 @@ var memoryBudgets = []struct {
 	{"queued.max.request.bytes", 4, 1 << 30},
 	{"log.cleaner.dedupe.buffer.size", 16, 128 << 20},
 	{"group.coordinator.max.member.bytes", 16, 128 << 20},
-	// A cgroup also counts socket buffers, and Linux grows each to several MiB unless its size is set.
-	{"socket.receive.buffer.bytes", 8192, 512 << 10},
 }
 
 // limitMemory fits the default budgets and the garbage collector to the memory limit of the process.
