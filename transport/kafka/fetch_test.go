@@ -209,8 +209,8 @@ func TestFetchParksUntilThereIsSomething(t *testing.T) {
 		t.Errorf("%+v", rows)
 	}
 	for tp, p := range w.parts {
-		if len(p.waits) != 0 {
-			t.Errorf("%v still has %d readers waiting", tp, len(p.waits))
+		if p.readers() != 0 {
+			t.Errorf("%v still has %d readers waiting", tp, p.readers())
 		}
 	}
 	if n := w.server.Metrics.FetchesParked.Load(); n != 0 {
@@ -235,7 +235,7 @@ func TestFetchAnswersEmptyAtItsDeadline(t *testing.T) {
 	if p := only(t, resp); p.ErrorCode != 0 || p.HighWatermark != 0 || len(p.RecordBatches) != 0 {
 		t.Errorf("%+v", p)
 	}
-	if len(parts[0].waits) != 0 {
+	if parts[0].readers() != 0 {
 		t.Error("the partition still has a reader waiting")
 	}
 }
@@ -386,13 +386,13 @@ func TestFetchSession(t *testing.T) {
 	if resp = ask[*kmsg.FetchResponse](c, 13, req); len(resp.Topics) != 0 {
 		t.Errorf("a forgotten partition was answered: %+v", resp.Topics)
 	}
-	if len(parts[0].waits) != 0 {
+	if parts[0].readers() != 0 {
 		t.Error("a forgotten partition still has a reader waiting")
 	}
 	c.session.Close()
 	w.run()
 	for i, p := range parts {
-		if len(p.waits) != 0 {
+		if p.readers() != 0 {
 			t.Errorf("partition %d still has a reader waiting", i)
 		}
 	}
@@ -520,6 +520,8 @@ func TestFetchPollsAPartitionWithTooManyReaders(t *testing.T) {
 	w := newWorld(t)
 	parts := w.topic("events", 2)
 	parts[0].full = true
+	parts[0].fillHandle()
+	parts[1].fillHandle()
 	c := w.connect()
 	c.send(11, fetchRequest("events", 0, 0))
 	for range 10 {

@@ -118,15 +118,15 @@ func TestClosedSessionForgetsAndReleasesEverything(t *testing.T) {
 	c.push(11, fetchRequest("quiet", 0))
 	c.push(11, fetchRequest("events", 0))
 	w.run()
-	if len(quiet[0].waits) != 2 || len(quiet[1].waits) != 1 {
-		t.Fatalf("%d and %d readers are waiting", len(quiet[0].waits), len(quiet[1].waits))
+	if quiet[0].readers() != 2 || quiet[1].readers() != 1 {
+		t.Fatalf("%d and %d readers are waiting", quiet[0].readers(), quiet[1].readers())
 	}
 	c.session.Close()
 	w.run()
 	parts[0].flush()
 	for i, p := range quiet {
-		if len(p.waits) > 0 {
-			t.Errorf("partition %d has %d readers waiting", i, len(p.waits))
+		if p.readers() > 0 {
+			t.Errorf("partition %d has %d readers waiting", i, p.readers())
 		}
 	}
 	if w.memory.InUse() != 0 {

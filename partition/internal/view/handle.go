@@ -23,6 +23,7 @@ type Handle struct {
 	Backlog Backlog
 
 	view    atomic.Pointer[View]
+	waiters atomic.Pointer[waiters] // nil until a reader waits
 	metered atomic.Pointer[Traffic] // traffic, once in a Table; the actor may publish during Put
 	traffic *Traffic
 	watch   func(*Handle) // of the Table; nil mostly
@@ -60,12 +61,16 @@ func (h *Handle) View() *View { return h.view.Load() }
 // Future is the copy in the log directory that the replica moves to; nil if it stays.
 func (h *Handle) Future() *Future { return h.internal.Future.Load() }
 
-// Publish replaces the view. Only the partition's actor calls it (and, once that has stopped, the host).
+// Publish replaces the view and wakes the readers that wait for it. Only the partition's actor calls it (and, once that
+// has stopped, the host).
 func (h *Handle) Publish(v *View) {
 	h.view.Store(v)
 	h.metered.Load().markChanged()
 	if h.watch != nil {
 		h.watch(h)
+	}
+	if waiting := h.waiters.Load(); waiting != nil {
+		waiting.wake(v)
 	}
 }
 

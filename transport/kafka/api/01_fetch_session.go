@@ -13,8 +13,8 @@ import (
 )
 
 // fetchSet is the partitions a consumer fetches: a fetch session (KIP-227), or those of one request without session. The point of it
-// is that a partition where nothing happens is not looked at: it is armed, which means that its actor will say when to look again,
-// and an incremental request walks only those that are due.
+// is that a partition where nothing happens is not looked at: it is armed, which means that it will say when to
+// look again, and an incremental request walks only those that are due.
 //
 // Invariant: an item is due, or armed, or both. An item that is gone is neither, and is in no map.
 // An item that was woken vainMax times for nothing (a partition with too many readers does that) is not armed for a while but polled.
@@ -44,6 +44,8 @@ type fetchItem struct {
 	armed actors.PID    // the actor that will answer it; zero if not armed
 	since time.Duration // when it was armed last
 	vain  int           // how often in a row it was woken at once, and for nothing
+
+	waiter *partition.Waiter // if armed: its place at the handle, or nil if it waits in the actor
 
 	seen  *image.Image // in which topic was looked up
 	topic *image.Topic // nil: there is none
@@ -136,7 +138,7 @@ const (
 	pollInterval = 20 * time.Millisecond
 )
 
-// sessionWait is how long a partition of a session is watched before it is looked at again, changed or not.
+// sessionWait is how long a partition of a session waits in its actor before it is looked at again, changed or not.
 const sessionWait = time.Hour
 
 // arm asks the partition to say when there is something at or after offset.
@@ -151,9 +153,12 @@ func (c *Conn) arm(it *fetchItem, h *partition.Handle, offset int64, until time.
 	f.next++
 	it.wake, it.armed, it.since = f.next|WakeBit, h.PID, c.Clock.Mono()
 	f.waits[it.wake] = it
-	m := &protocol.AwaitRecords{Partition: h.Partition, Offset: offset, Committed: it.set.committed, Deadline: until}
+	m := protocol.AwaitRecords{Partition: h.Partition, Offset: offset, Committed: it.set.committed, Deadline: until}
 	m.SetHead(c.Edge, it.wake)
-	c.System.Send(h.PID, m)
+	it.waiter = h.Await(c.System, m)
+	if it.waiter == nil {
+		c.System.Send(h.PID, new(m))
+	}
 }
 
 // disarm withdraws arm.
@@ -162,7 +167,11 @@ func (c *Conn) disarm(it *fetchItem) {
 		return
 	}
 	delete(c.fetches.waits, it.wake)
-	c.System.Send(it.armed, &protocol.ForgetAwait{ReplyTo: c.Edge, ID: it.wake})
+	if it.waiter != nil {
+		it.waiter.Cancel()
+	} else {
+		c.System.Send(it.armed, &protocol.ForgetAwait{ReplyTo: c.Edge, ID: it.wake})
+	}
 	it.armed = actors.PID{}
 }
 
