@@ -82,3 +82,22 @@ func BenchmarkWaitingFetch(b *testing.B) {
 	}
 	b.ReportMetric(float64(w.system.Stats().Processed-before)/float64(b.N), "messages/op")
 }
+
+func TestPartitionsThatWakeTogetherShareAResponse(t *testing.T) {
+	w := newWorld(t)
+	w.topic("events", 3)
+	c := w.connect()
+	open := fetchRequest("events", 0, 0, 0)
+	open.SessionEpoch, open.MaxWaitMillis = 0, 0
+	next := fetchRequest("events")
+	next.SessionID = ask[*kmsg.FetchResponse](c, 13, open).SessionID
+	next.SessionEpoch = 1
+	c.send(13, next)
+	for number := range 3 {
+		w.produce("events", number, 1)
+	}
+	resp, _ := c.reply().(*kmsg.FetchResponse)
+	if resp == nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 3 {
+		t.Fatalf("want the records of three partitions: %+v", resp)
+	}
+}

@@ -72,6 +72,7 @@ type fetch struct {
 	deadline  time.Duration
 	timer     env.Timer
 	polling   bool // a look at items that are not armed is due
+	retrying  bool // see retrySoon
 
 	bytes   int // of records in rows
 	unused  int // bytes of room that partitions left which have more: waiting would not fill it
@@ -183,6 +184,19 @@ func (f *fetch) attempt(final bool) {
 		return
 	}
 	f.park()
+}
+
+// retrySoon makes one attempt after the events that the connection has already received. A flush or a follower's
+// progress wakes many partitions at once, and a response with only the first would cost the client another request.
+func (f *fetch) retrySoon() {
+	if f.retrying {
+		return
+	}
+	f.retrying = true
+	f.call.Conn.Host.Post(func() {
+		f.retrying = false
+		f.attempt(false)
+	})
 }
 
 // allowed takes the room that there is in the quota of the client; false if there is none for a while, and the connection pauses.

@@ -191,7 +191,7 @@ func (f *fetchConn) woken(c *Conn, id uint64) {
 	}
 	it.makeDue()
 	if p := it.set.parked; p != nil {
-		p.attempt(false)
+		p.retrySoon()
 	}
 }
 
