@@ -56,6 +56,9 @@ import (
 // fetchGrace is how long after its deadline a parked request is found by the sweep if its timer was lost.
 const fetchGrace = 5 * time.Second
 
+// sessionRowsReserved bounds the rows that an incremental fetch allocates in advance: not every due item gets one.
+const sessionRowsReserved = 16
+
 // fetch is one Fetch request under way.
 type fetch struct {
 	call      *Call
@@ -173,10 +176,12 @@ func (f *fetch) attempt(final bool) {
 	f.bytes, f.unused, f.urgent, f.rows, f.of, f.brokers = 0, 0, false, f.rows[:0], f.of[:0], nil
 	img := f.call.Conn.Images.Load()
 	if f.full {
+		f.reserveRows(len(f.set.items))
 		for _, it := range f.set.order {
 			f.look(it, img)
 		}
 	} else {
+		f.reserveRows(min(len(f.set.due), sessionRowsReserved))
 		f.walkDue(img)
 	}
 	if final || f.urgent || f.bytes+f.unused >= min(f.minBytes, f.maxBytes) {
@@ -184,6 +189,11 @@ func (f *fetch) attempt(final bool) {
 		return
 	}
 	f.park()
+}
+
+func (f *fetch) reserveRows(n int) {
+	f.rows = slices.Grow(f.rows, n)
+	f.of = slices.Grow(f.of, n)
 }
 
 // retrySoon makes one attempt after the events that the connection has already received. A flush or a follower's

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -118,6 +120,9 @@ func (f *fetchRequest) decodeTopic(r *wire.Reader, version int16, budget *int) {
 	topic := decodeTopicName(r, version, budget)
 	n := max(0, r.Array(16))
 	charge(r, budget, n*fetchPartCost)
+	if r.Err() == nil {
+		f.parts = slices.Grow(f.parts, n)
+	}
 	for ; n > 0 && r.Err() == nil; n-- {
 		p := fetchPart{fetchTopicPartition: topic, leaderEpoch: protocol.NoLeaderEpoch, lastFetchedEpoch: protocol.NoLeaderEpoch}
 		p.partition = r.Int32()
