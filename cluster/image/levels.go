@@ -53,10 +53,12 @@ const (
 	LevelIceberg = LevelLineage
 	// LevelRoles brings the members of roles in ACLs.
 	LevelRoles = LevelLineage
+	// LevelPipelining brings several outstanding replica fetches between two nodes.
+	LevelPipelining int16 = 5
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.
-	LevelNext int16 = 5
+	LevelNext int16 = 6
 
-	levelNewest = LevelLineage // that is finished: new clusters begin with it
+	levelNewest = LevelPipelining // that is finished: new clusters begin with it
 )
 
 // SupportedLevel is the newest level that this build supports; unstable: also what is being built.

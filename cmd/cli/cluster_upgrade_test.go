@@ -25,19 +25,19 @@ func TestALevelIsFinalisedOnce(t *testing.T) {
 	}
 	s, stop := begin("false")
 	s.waitFor(t, "ready")
-	upgraded("", 4, admin.LevelIsNewest)
+	upgraded("", 5, admin.LevelIsNewest)
 	stop()
 	s, stop = begin("true")
 	s.waitFor(t, "ready")
-	upgraded(" --dry-run", 4, admin.LevelWouldBe)
-	upgraded("", 5, admin.LevelFinalised)
-	upgraded("", 5, admin.LevelIsNewest)
-	if out, errs, code := execute(t, addr, "cluster upgrade"); code != 0 || !strings.Contains(out, "up to 5") {
+	upgraded(" --dry-run", 5, admin.LevelWouldBe)
+	upgraded("", 6, admin.LevelFinalised)
+	upgraded("", 6, admin.LevelIsNewest)
+	if out, errs, code := execute(t, addr, "cluster upgrade"); code != 0 || !strings.Contains(out, "up to 6") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	stop()
 	s, stop = begin("false")
-	s.waitFor(t, "the cluster has finalised troupe.version 5")
+	s.waitFor(t, "the cluster has finalised troupe.version 6")
 	if code := stop(); code == 0 {
 		t.Error("a build that does not know the cluster's level ended as if all were well")
 	}
