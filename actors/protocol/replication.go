@@ -7,8 +7,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/buffer"
 )
 
-// PullRecords is a node asking another for what its replicas of partitions lack that the other leads (Kafka's Fetch by a follower, KIP-227). The leader's
-// node remembers the positions, so one says only what has changed; it answers when there is something for one of them. One at a time is under way.
+// PullRecords requests the records that a node's replicas lack from the node that leads them (Kafka's Fetch by a
+// follower, KIP-227). The leader remembers the positions, so a request names only changes. It holds a request until it
+// has something to send, and responds in order.
 type PullRecords struct {
 	Head
 	Node        NodeID
@@ -22,6 +23,21 @@ type PullRecords struct {
 	// Throttled: those that follower.replication.throttled.replicas names get nothing now, if they are behind. A leader's node from before there was this field
 	// sends them what it has.
 	Throttled bool
+	// Credit is zero below feature level 5. The leader then holds one request.
+	Credit PullCredit
+}
+
+// PullCredit lets a leader send several responses within one round trip. It replaces the credit of earlier requests.
+type PullCredit struct {
+	// Depth is how many requests the leader holds. Beyond that, the oldest gets an empty response. The other fields
+	// are zero unless it is above 1.
+	Depth int
+	// Interval is the least time between responses while at most half of Depth is waiting.
+	Interval time.Duration
+	// Outstanding counts the earlier requests of the session whose responses the follower has not received.
+	Outstanding int
+	// Bytes bounds the records in those responses and in later ones. The last response may exceed it.
+	Bytes int
 }
 
 // PullPosition is where a follower's log ends.
@@ -45,6 +61,10 @@ type RecordsPulled struct {
 	Answer
 	Fault
 	Partitions []PulledPartition
+	// Held is how long the leader held the request. It is positive if the leader has a PullCredit, and otherwise zero.
+	Held time.Duration
+	// Waiting counts the later requests that the leader had received. The response reflects their positions too.
+	Waiting int
 }
 
 // Size implements actors.Sized.
