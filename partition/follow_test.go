@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/replication/window"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -252,6 +253,9 @@ func TestAFollowerThatTakesNothingHoldsUpNoOthers(t *testing.T) {
 				for _, at := range m.Partitions {
 					named = !at.Gone
 				}
+				if question != nil { // a leader responds to the request that a later one replaces
+					msgs = append(msgs, &protocol.RecordsPulled{Answer: protocol.Answer{ID: question.ID}})
+				}
 				question = m
 			case *protocol.ReplicaProgress:
 			default:
@@ -263,9 +267,9 @@ func TestAFollowerThatTakesNothingHoldsUpNoOthers(t *testing.T) {
 	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
 	pass(actortest.Messages(s.turn(&lead{HostedPartition: l, config: &config}))...)
 	s.faults.fail(&s.faults.write, errDiskFull)
-	large := batchOf(producing{value: strings.Repeat("v", replication.BehindPulledMax)})
+	large := batchOf(producing{value: strings.Repeat("v", window.BehindBytesMax)})
 	large.SetLeaderEpoch(4)
-	for from := range int64(2 * replication.PulledBytesMax / replication.BehindPulledMax) {
+	for from := range int64(2 * window.UnsettledBytesMax / window.BehindBytesMax) {
 		id := question.ID
 		large.SetBaseOffset(from)
 		pass(&protocol.RecordsPulled{Answer: protocol.Answer{ID: id}, Partitions: []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 4, From: from, Batches: large}}})
@@ -273,7 +277,7 @@ func TestAFollowerThatTakesNothingHoldsUpNoOthers(t *testing.T) {
 			t.Fatalf("after %d answers the leader is asked no more", from+1)
 		}
 	}
-	if question.MaxBytes != replication.BehindPulledMax || named {
+	if question.MaxBytes != window.BehindBytesMax || named {
 		t.Errorf("there is room for %d; the leader goes on sending: %v", question.MaxBytes, named)
 	}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/replication/window"
 )
 
 // Five pieces go to node 2, at a rate of one a second.
@@ -43,8 +44,8 @@ func TestAReplicaThatIsAddedCopiesAtTheRate(t *testing.T) {
 			}).New()
 			h := actortest.New(t, f)
 			pull := func(at ...protocol.PullPosition) {
-				h.Deliver(&protocol.PullRecords{Node: 2, Partitions: at, MaxBytes: replication.BehindPulledMax,
-					Deadline: h.Mono() + replication.PullWait})
+				h.Deliver(&protocol.PullRecords{Node: 2, Partitions: at, MaxBytes: window.BehindBytesMax,
+					Deadline: h.Mono() + window.RequestWait})
 			}
 			pull(protocol.PullPosition{Partition: tp0, LeaderEpoch: l.LeaderEpoch, LastEpoch: protocol.NoLeaderEpoch})
 			s.actor.handle.Traffic().BytesIn.Add(c.written)

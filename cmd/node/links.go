@@ -78,6 +78,7 @@ func newLinks(n *Node) (l *links, err error) {
 	}
 	if l.replication.Puller, err = n.system.Spawn(partition.NewPuller(partition.PullerConfig{
 		Node: l.node, Incarnation: n.self.Incarnation, Reach: l.Router, Table: n.table, Rate: func() int64 { return n.inForce().followerRate },
+		Pipelined: func() bool { return n.images.Load().Level() >= image.LevelPipelining },
 	})); err != nil {
 		return nil, err
 	}

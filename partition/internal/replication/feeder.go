@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication/window"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -82,13 +83,13 @@ type feedSession struct {
 	node        protocol.NodeID
 	incarnation [16]byte
 	partitions  map[protocol.TopicPartition]*fed
-	parked      *protocol.PullRecords // not answered
-	lateAt      time.Duration         // when the one timer for that comes, on the monotonic clock; 0: none is set. Nearly all are answered before.
+	window      window.Leader
+	lateAt      time.Duration // monotonic: when the one timer for the requests' deadlines fires; 0: none is set
+	pacing      bool          // until paceOver
 	// Producers wait for those that are near, and nobody for those that are behind: they have what is left of the disks and the network.
 	near, behind feedQueue
 	quiet        bool      // what waits of those near can wait longer
 	pausing      bool      // until quietPause is over
-	room         int       // bytes that the node still takes for those behind
 	throttled    bool      // the node takes nothing for those behind that a topic names
 	held         []*fed    // of those behind, until ThrottlePause is over
 	moving       feedQueue // of those behind, who need not hurry
@@ -122,6 +123,7 @@ type (
 		at      time.Duration
 	}
 	quietOver struct{ session *feedSession }
+	paceOver  struct{ session *feedSession }
 	heldOver  struct{ session *feedSession }
 	// readOut is the result of reading for a session.
 	readOut struct {
@@ -152,10 +154,12 @@ func (f *feeder) Receive(ctx *actors.Context, msg any) {
 	case parkedLate:
 		if m.at == m.session.lateAt {
 			m.session.lateAt = 0
-			f.late(ctx, m.session)
+			m.session.expire(ctx)
 		}
 	case quietOver:
 		m.session.quiet, m.session.pausing = false, false
+	case paceOver:
+		m.session.pacing = false
 	case heldOver:
 		m.session.behind.waiting, m.session.held = append(m.session.behind.waiting, m.session.held...), nil
 	case *AlterISR:
@@ -177,12 +181,12 @@ func (f *feeder) EndTurn(ctx *actors.Context) {
 	f.insync.send(ctx)
 }
 
-// pull takes what a node says of its followers. It has one question under way: an older one is answered with nothing.
+// pull takes the positions, the progress and the credit of a request, and holds it.
 func (f *feeder) pull(ctx *actors.Context, m *protocol.PullRecords) {
 	s := f.sessions.get(m.Node)
 	if s == nil || s.incarnation != m.Incarnation || m.Full {
-		if s != nil && s.parked != nil {
-			f.reply(ctx, s, nil)
+		for s != nil && s.window.Waiting() > 0 {
+			s.respond(ctx, nil, window.Load{})
 		}
 		s = &feedSession{node: m.Node, incarnation: m.Incarnation, partitions: map[protocol.TopicPartition]*fed{}}
 		f.sessions.put(m.Node, s)
@@ -202,30 +206,31 @@ func (f *feeder) pull(ctx *actors.Context, m *protocol.PullRecords) {
 		}
 	}
 	f.progressed(ctx, &protocol.ReplicaProgress{Node: m.Node, Incarnation: m.Incarnation, Positions: m.Progress})
-	if s.parked != nil {
-		f.reply(ctx, s, nil)
+	s.throttled = m.Throttled
+	s.window.Requested(ctx.Mono(), m)
+	for s.window.Surplus() {
+		s.respond(ctx, nil, window.Load{})
 	}
-	s.parked, s.room, s.throttled = m, m.MaxBytes, m.Throttled
 	s.remind(ctx)
 }
 
-// remind sees to it that the timer comes when the question is due, or before.
+// remind makes sure that the timer fires by the deadline of the oldest request.
 func (s *feedSession) remind(ctx *actors.Context) {
-	if at := s.parked.Deadline; s.lateAt == 0 || at < s.lateAt {
+	if s.window.Waiting() == 0 {
+		return
+	}
+	if at := s.window.Deadline(); s.lateAt == 0 || at < s.lateAt {
 		s.lateAt = at
 		ctx.After(at-ctx.Mono(), parkedLate{s, at})
 	}
 }
 
-// late answers with nothing if the question is due.
-func (f *feeder) late(ctx *actors.Context, s *feedSession) {
-	switch {
-	case s.parked == nil:
-	case s.parked.Deadline <= ctx.Mono():
-		f.reply(ctx, s, nil)
-	default:
-		s.remind(ctx)
+// expire sends empty responses to the requests whose deadline has passed.
+func (s *feedSession) expire(ctx *actors.Context) {
+	for s.window.Waiting() > 0 && s.window.Deadline() <= ctx.Mono() {
+		s.respond(ctx, nil, window.Load{})
 	}
+	s.remind(ctx)
 }
 
 // progressed tells the leaders how far their followers are.
@@ -287,23 +292,47 @@ func (f *feeder) grown(ctx *actors.Context, m *Grown) {
 
 // serve answers with what was read, and reads on: for those behind also while the answer is on its way.
 func (f *feeder) serve(ctx *actors.Context, s *feedSession) {
-	f.replyIfRead(ctx, s)
-	for s.parked != nil && !s.quiet && !s.near.reading && len(s.near.waiting) > 0 {
-		f.read(ctx, s, &s.near, pullBytesMax)
-		f.replyIfRead(ctx, s)
+	now := ctx.Mono()
+	f.replyIfRead(ctx, s, now)
+	for s.window.Ready(now) && s.hasNear() {
+		f.read(ctx, s, &s.near, window.ResponseBytesMax)
+		f.replyIfRead(ctx, s, now)
 	}
-	f.read(ctx, s, &s.behind, min(s.room, behindBytesMax))
+	f.read(ctx, s, &s.behind, min(s.window.BehindRoom(), behindBytesMax))
 	f.readMoves(ctx, s)
+	s.pace(ctx, now)
+}
+
+// hasNear reports whether a read for in-sync replicas is due.
+func (s *feedSession) hasNear() bool { return !s.quiet && !s.near.reading && len(s.near.waiting) > 0 }
+
+// pace sets a timer if a response waits only for the credit's interval.
+func (s *feedSession) pace(ctx *actors.Context, now time.Duration) {
+	at, ok := s.window.ReadyAt()
+	pending := s.hasNear() || s.near.read != nil || s.behind.read != nil || s.moving.read != nil
+	if ok && at > now && pending && !s.pacing {
+		s.pacing = true
+		ctx.After(at-now, paceOver{s})
+	}
 }
 
 // replyIfRead responds to a waiting request if what was read has something new.
-func (f *feeder) replyIfRead(ctx *actors.Context, s *feedSession) {
-	if s.parked != nil && !s.near.reading {
-		parts := append(s.take(&s.near, f.table), s.take(&s.behind, f.table)...)
-		if parts = append(parts, s.take(&s.moving, f.table)...); len(parts) > 0 {
-			f.reply(ctx, s, parts)
-		}
+func (f *feeder) replyIfRead(ctx *actors.Context, s *feedSession, now time.Duration) {
+	if !s.window.Ready(now) || s.near.reading {
+		return
 	}
+	parts := s.take(&s.near, f.table)
+	near := len(parts)
+	parts = append(parts, s.take(&s.behind, f.table)...)
+	parts = append(parts, s.take(&s.moving, f.table)...)
+	if len(parts) > 0 {
+		f.throttle.count(now, parts, leaderThrottled, f.node)
+		s.respond(ctx, parts, window.Load{Bytes: sizeOf(parts), BehindBytes: sizeOf(parts[near:])})
+	}
+}
+
+func sizeOf(parts []protocol.PulledPartition) int {
+	return (&protocol.RecordsPulled{Partitions: parts}).Size()
 }
 
 // read reads for the partitions of a queue up to a number of bytes, beside the actors: what a follower lacks may lie on the disk.
@@ -396,9 +425,6 @@ func (s *feedSession) take(q *feedQueue, table *view.Table) (parts []protocol.Pu
 		if p.astray = part.Diverges || part.Code == protocol.OffsetOutOfRange; more {
 			s.push(p, part.HighWatermark)
 		}
-		if q != &s.near {
-			s.room -= len(part.Batches) + len(part.Producers)
-		}
 		if part.Code == protocol.None && !part.Diverges && len(part.Batches) == 0 && part.HighWatermark == p.hw && part.LogStart == p.start &&
 			part.RemoteStart == p.remoteStart {
 			continue
@@ -420,10 +446,12 @@ func logEnd(t *view.Table, tp protocol.TopicPartition) int64 {
 	return 0
 }
 
-func (f *feeder) reply(ctx *actors.Context, s *feedSession, parts []protocol.PulledPartition) {
-	f.throttle.count(ctx.Mono(), parts, leaderThrottled, f.node)
-	ctx.Send(s.parked.ReplyTo, &protocol.RecordsPulled{Answer: protocol.Answer{ID: s.parked.ID}, Partitions: parts})
-	s.parked = nil
+// respond sends the response to the oldest request.
+func (s *feedSession) respond(ctx *actors.Context, parts []protocol.PulledPartition, load window.Load) {
+	r := s.window.Respond(ctx.Mono(), load)
+	ctx.Send(r.ReplyTo, &protocol.RecordsPulled{
+		Answer: protocol.Answer{ID: r.ID}, Partitions: parts, Held: r.Held, Waiting: r.Waiting,
+	})
 }
 
 // feedJob reads for one follower.

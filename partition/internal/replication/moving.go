@@ -53,7 +53,7 @@ func (f *feeder) credit(p *fed) int64 {
 func (f *feeder) readMoves(ctx *actors.Context, s *feedSession) {
 	if !s.moveRests && len(s.moving.waiting) > 0 {
 		piece := min(max(MovePiece, f.moveRate()/movePiecesPerSecond), behindBytesMax)
-		f.read(ctx, s, &s.moving, min(s.room, int(piece)))
+		f.read(ctx, s, &s.moving, min(s.window.BehindRoom(), int(piece)))
 	}
 }
 

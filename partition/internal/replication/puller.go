@@ -6,27 +6,16 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/replication/window"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
 const (
-	// pullBytesMax bounds the records of one answer for followers that are nearly where their leaders are.
-	pullBytesMax = 4 << 20
-	// BehindPulledMax bounds the records of one leader's node that are here and not settled, for its followers here to get more that are behind: everybody who
-	// waits for this disk waits for them to be written. Measured on a disk of 120 MB/s: with four times as many, producers waited twice as long, and the followers
-	// were no sooner there. At PulledBytesMax that node is asked no more.
-	BehindPulledMax = 4 << 20
-	PulledBytesMax  = 64 << 20
-	// PullWait is how long a leader may have nothing to say. Idle partitions cost a message in that time for each pair of nodes.
-	PullWait = 10 * time.Second
 	// pullGrace is how long an answer may take on the way.
 	pullGrace = 5 * time.Second
-	// progressWait is how long the next request waits for the followers' progress, so that one message carries both.
-	// It does not wait while progressWaitBytes are unsettled: the network and the disk should then work at once.
-	progressWait      = 4 * time.Millisecond
-	progressWaitBytes = 1 << 20
 	// repullPause is how long a leader is left alone that could not be asked.
 	repullPause = 50 * time.Millisecond
 )
@@ -40,6 +29,8 @@ type PullerConfig struct {
 	Table *view.Table
 	// Rate is follower.replication.throttled.rate as of now; nil: there is none.
 	Rate func() int64
+	// Pipelined reports whether the feature level allows a protocol.PullCredit; nil: it does not.
+	Pipelined func() bool
 }
 
 // NewPuller is the actor that brings the replicas of a node what their leaders have. It has one conversation with each other node, about all partitions
@@ -96,6 +87,7 @@ type followed struct {
 	unsettled []brought                 // in order
 	has       *protocol.ReplicaPosition // as said last; nil before the logs are known to agree
 	paused    bool
+	namedIn   window.Sequence // the request that tells the leader its position
 }
 
 // brought are records that a follower was given at once.
@@ -104,23 +96,25 @@ type brought struct {
 	bytes int
 }
 
-// stream is the conversation with one leader's node.
+// stream is the fetch session with one leader node.
 type stream struct {
 	node      protocol.NodeID
+	window    window.Follower
 	news      []protocol.PullPosition    // that the leader does not know
-	left      []protocol.PullPosition    // that are followed there no more, until it is known to have heard so: it may hear from nobody else that it was replaced
-	leftTold  int                        // how many of them the last question or one before it named
-	progress  []protocol.ReplicaPosition // to be said at once
-	unsure    []protocol.ReplicaPosition // said since the last question
-	confirms  bool                       // a question is due that says it again
-	asking    uint64                     // the last question that is not answered; 0 is none
-	overtaken []uint64                   // questions before it that are not answered, since the last that named everything; each ends within PullWait and pullGrace
-	full      bool                       // the leader knows nothing: there was no answer, or it never was asked
+	left      []departure                // until the leader has responded
+	progress  []protocol.ReplicaPosition // to be reported at once
+	unsure    []protocol.ReplicaPosition // reported since the last request
+	confirms  bool                       // a request is due that repeats them
+	full      bool                       // the next request starts a session
 	resting   bool
-	heldUntil time.Duration // monotonic: the end of progressWait; 0: the next request does not wait
-	unsettled int           // bytes
-	room      int           // as said in the last question
-	throttled bool          // likewise
+	pipelined bool // the last request had a depth above 1
+	throttled bool // as in the last request
+}
+
+// departure is a partition that now follows another node. Its former leader may learn that in no other way.
+type departure struct {
+	at      protocol.PullPosition
+	namedIn window.Sequence
 }
 
 type (
@@ -130,7 +124,7 @@ type (
 	confirm struct{ node protocol.NodeID }
 	// unthrottle has the puller look whether more may come.
 	unthrottle struct{}
-	// holdOver is the timer for stream.heldUntil.
+	// holdOver is the timer for a request that waits for progress.
 	holdOver struct{}
 )
 
@@ -149,12 +143,8 @@ func (p *puller) Receive(ctx *actors.Context, msg any) {
 	case *protocol.RecordsPulled:
 		p.answered(ctx, m)
 	case actors.RequestTimedOut:
-		for _, e := range p.streams {
-			if s := e.of; s.asking == m.ID {
-				p.rest(ctx, s)
-			} else {
-				s.ended(m.ID, true)
-			}
+		if s := p.awaiting(m.ID); s != nil {
+			p.failed(ctx, s, m.ID)
 		}
 	case repull:
 		p.streams.get(m.node).resting = false
@@ -163,11 +153,7 @@ func (p *puller) Receive(ctx *actors.Context, msg any) {
 	case holdOver:
 		p.holding = false
 	case confirm:
-		if s := p.streams.get(m.node); s.confirms {
-			if s.confirms = false; len(s.unsure) > 0 && !s.resting {
-				p.pull(ctx, s)
-			}
-		}
+		p.confirm(ctx, p.streams.get(m.node))
 	}
 }
 
@@ -176,10 +162,10 @@ func (p *puller) EndTurn(ctx *actors.Context) {
 	exceeded := p.throttle.Exceeded(ctx.Mono())
 	for _, e := range p.streams {
 		s := e.of
-		hasRoomAgain := s.room == 0 && s.unsettled <= BehindPulledMax/2 || s.throttled && !exceeded
-		due := len(s.news) > 0 || hasRoomAgain || p.due(ctx, s, exceeded)
-		if due && !s.resting && s.unsettled < PulledBytesMax {
-			p.pull(ctx, s)
+		for p.due(ctx, s, exceeded) {
+			if !p.pull(ctx, s, exceeded) {
+				break
+			}
 		}
 		if len(s.progress) > 0 {
 			p.tell(ctx, s)
@@ -191,14 +177,20 @@ func (p *puller) EndTurn(ctx *actors.Context) {
 	}
 }
 
-// due reports whether the next request should follow the last response now. If it is held, a timer is set.
+// due reports whether a request should be sent now. If one waits for progress, a timer is set.
 func (p *puller) due(ctx *actors.Context, s *stream, throttled bool) bool {
-	if s.asking != 0 {
+	if s.resting || s.window.Full() {
 		return false
 	}
-	left := s.heldUntil - ctx.Mono()
-	expectsProgress := len(s.progress) == 0 && s.unsettled > 0 && s.unsettled < progressWaitBytes
-	if left <= 0 || throttled != s.throttled || !expectsProgress {
+	if len(s.news) > 0 || s.throttled && !throttled {
+		return true
+	}
+	latest, due := s.window.Due()
+	if !due {
+		return false
+	}
+	left := latest - ctx.Mono()
+	if left <= 0 || throttled != s.throttled || len(s.progress) > 0 {
 		return true
 	}
 	if !p.holding {
@@ -221,6 +213,18 @@ func (p *puller) tell(ctx *actors.Context, s *stream) {
 	}
 }
 
+// confirm repeats the progress that only a ReplicaProgress has carried, in a request if one may be sent.
+func (p *puller) confirm(ctx *actors.Context, s *stream) {
+	s.confirms = false
+	switch {
+	case len(s.unsure) == 0 || s.resting:
+	case s.window.Full():
+		s.progress = slices.Clone(s.unsure)
+	default:
+		p.pull(ctx, s, p.throttle.Exceeded(ctx.Mono()))
+	}
+}
+
 func (p *puller) stream(node protocol.NodeID) *stream {
 	s := p.streams.get(node)
 	if s == nil {
@@ -240,12 +244,13 @@ func (p *puller) follow(m *Follow) {
 		s.progress, s.unsure = slices.DeleteFunc(s.progress, outdated), slices.DeleteFunc(s.unsure, outdated)
 		if delete(p.followed, tp); was.leader != m.Leader {
 			gone := protocol.PullPosition{Partition: tp, LeaderEpoch: m.At.LeaderEpoch, Gone: true}
-			s.news, s.left = append(s.news, gone), append(s.left, gone)
+			s.news = append(s.news, gone)
+			s.left = append(s.left, departure{gone, s.window.Next()})
 		}
 	}
 	if m.Leader != protocol.NoNode {
-		p.followed[tp] = &followed{from: m.From, leader: m.Leader, at: m.At}
 		s := p.stream(m.Leader)
+		p.followed[tp] = &followed{from: m.From, leader: m.Leader, at: m.At, namedIn: s.window.Next()}
 		s.news = append(s.news, m.At)
 	}
 }
@@ -274,7 +279,7 @@ func (p *puller) progressed(m *Progress) {
 func (s *stream) settle(f *followed, upTo int64) {
 	n := 0
 	for ; n < len(f.unsettled) && f.unsettled[n].end <= upTo; n++ {
-		s.unsettled -= f.unsettled[n].bytes
+		s.window.Settled(f.unsettled[n].bytes)
 	}
 	f.unsettled = slices.Delete(f.unsettled, 0, n)
 }
@@ -288,40 +293,52 @@ func replace(all []protocol.ReplicaPosition, at protocol.ReplicaPosition) []prot
 	return append(all, at)
 }
 
-// pull asks a leader for more. After silence it is told everything anew.
-func (p *puller) pull(ctx *actors.Context, s *stream) {
+// pull sends a request, unless the leader is unreachable or nothing is followed there. The first request of a session
+// names all partitions.
+func (p *puller) pull(ctx *actors.Context, s *stream, throttled bool) (sent bool) {
 	to := p.Reach(s.node, protocol.ReplicasRouter)
 	if to.IsZero() {
 		p.rest(ctx, s)
-		return
+		return false
 	}
-	s.room, s.throttled = max(0, BehindPulledMax-s.unsettled), p.throttle.Exceeded(ctx.Mono())
+	now, grant := ctx.Mono(), s.window.Grant()
 	m := &protocol.PullRecords{
-		Node: p.Node, Incarnation: p.Incarnation, Full: s.full, Partitions: s.news, MaxBytes: s.room, Deadline: ctx.Mono() + PullWait, Progress: s.unsure, Throttled: s.throttled,
+		Node: p.Node, Incarnation: p.Incarnation, Full: s.full, Partitions: s.news, Progress: s.unsure,
+		MaxBytes: grant.BehindBytes, Deadline: now + grant.Wait, Throttled: throttled,
 	}
+	if p.Pipelined != nil && p.Pipelined() {
+		m.Credit = grant.Credit
+	}
+	s.news = nil
 	if s.full {
 		m.Partitions, m.Progress = p.all(s.node)
-		m.Partitions = slices.Concat(s.left, m.Partitions) // first: one may be followed there again
+		m.Partitions = append(s.departed(), m.Partitions...) // first: one may be followed there again
+		if len(m.Partitions) == 0 {
+			return false
+		}
 	}
-	if s.full && len(m.Partitions) == 0 {
-		s.news = nil
-		return // nothing is followed there
-	}
-	if s.full {
-		s.overtaken = s.overtaken[:0]
-	} else if s.asking != 0 {
-		s.overtaken = append(s.overtaken, s.asking)
-	}
-	s.news, s.progress, s.unsure, s.full, s.leftTold = nil, nil, nil, false, len(s.left)
-	s.asking = ctx.Request(to, m, PullWait+pullGrace)
+	s.progress, s.unsure = nil, nil
+	s.full = false
+	s.throttled = throttled
+	s.logDepth(ctx, m.Credit.Depth)
+	id := ctx.Request(to, m, window.RequestWait+pullGrace)
+	s.window.Sent(now, id)
+	return true
 }
 
-// ended takes the end of a question that a later one has overtaken. If it failed, the leader has not heard of the followers that it named, and would never be told
-// again: the later one may get through by the next connection. So the next question names everything.
-func (s *stream) ended(id uint64, failed bool) {
-	if i := slices.Index(s.overtaken, id); i >= 0 {
-		s.overtaken, s.full = slices.Delete(s.overtaken, i, i+1), s.full || failed
+// logDepth logs when pipelining starts or ends.
+func (s *stream) logDepth(ctx *actors.Context, depth int) {
+	if pipelined := depth > 1; pipelined != s.pipelined {
+		s.pipelined = pipelined
+		ctx.Logger().Debug("changed the number of outstanding replica fetches", "leader", s.node, "depth", depth)
 	}
+}
+
+func (s *stream) departed() (out []protocol.PullPosition) {
+	for _, d := range s.left {
+		out = append(out, d.at)
+	}
+	return out
 }
 
 // all are the positions of everything that is followed at a node, and what of it the logs are known to agree in.
@@ -347,42 +364,80 @@ func (p *puller) all(node protocol.NodeID) (out []protocol.PullPosition, progres
 
 // rest leaves a leader alone for a moment that could not be asked. What it knew of the followers is in doubt.
 func (p *puller) rest(ctx *actors.Context, s *stream) {
-	s.asking, s.full = 0, true
+	s.reset()
 	if !s.resting {
 		s.resting = true
 		ctx.After(repullPause, repull{s.node})
 	}
 }
 
-// answered brings the followers what is for them.
-func (p *puller) answered(ctx *actors.Context, m *protocol.RecordsPulled) {
+// reset ends the session. Its remaining responses are ignored, so the next session resumes after the last one taken.
+func (s *stream) reset() {
+	s.window.Reset()
+	s.full = true
+}
+
+// failed ends the session of a request. The leader may have missed its positions, or sent records that never arrived.
+// Only the latest request causes a backoff: a later one may already have found a new connection.
+func (p *puller) failed(ctx *actors.Context, s *stream, id uint64) {
+	if s.window.IsLatest(id) {
+		p.rest(ctx, s)
+	} else {
+		s.reset()
+	}
+}
+
+// awaiting returns the stream in which a request is outstanding, or nil.
+func (p *puller) awaiting(id uint64) *stream {
 	for _, e := range p.streams {
-		s := e.of
-		if s.asking != m.ID {
-			s.ended(m.ID, m.Failed())
-			continue
+		if e.of.window.Awaits(id) {
+			return e.of
 		}
-		if s.asking = 0; m.Failed() {
-			p.rest(ctx, s)
-			return
-		}
-		s.left, s.leftTold = slices.Delete(s.left, 0, s.leftTold), 0
-		s.heldUntil = ctx.Mono() + progressWait
 	}
-	p.throttle.count(ctx.Mono(), m.Partitions, followerThrottled, p.Node)
+	return nil
+}
+
+// answered passes the parts of a response to their replicas.
+func (p *puller) answered(ctx *actors.Context, m *protocol.RecordsPulled) {
+	now := ctx.Mono()
+	p.throttle.count(now, m.Partitions, followerThrottled, p.Node)
+	s := p.awaiting(m.ID)
+	if s == nil {
+		m.Release()
+		return
+	}
+	if m.Failed() {
+		p.failed(ctx, s, m.ID)
+		return
+	}
+	request, inOrder := s.window.Received(now, m.ID, m.Size(), m.Held)
+	if !inOrder {
+		s.reset()
+		m.Release()
+		return
+	}
+	invariant.Sometimes("partition: records arrive while more replica fetches wait", m.Waiting > 0 && m.Size() > 0)
+	s.left = slices.DeleteFunc(s.left, func(d departure) bool { return d.namedIn <= request })
 	for i := range m.Partitions {
-		part := &m.Partitions[i]
-		f := p.followed[part.Partition]
-		if f == nil || f.paused || f.at.LeaderEpoch != part.LeaderEpoch {
-			continue
-		}
-		if n := len(part.Batches); n > 0 {
-			f.at.End, f.at.LastEpoch = endOf(part.Batches, f.at)
-			f.unsettled = append(f.unsettled, brought{f.at.End, n})
-			p.streams.get(f.leader).unsettled += n
-		}
-		ctx.Send(f.from, &Pulled{PulledPartition: *part})
+		p.deliver(ctx, s, &m.Partitions[i], request+window.Sequence(m.Waiting))
 	}
+}
+
+// deliver passes a part to its replica. known is the latest request that the leader had received. If the replica's
+// position is in a later one, the part is dropped: the leader will start again from that position.
+func (p *puller) deliver(ctx *actors.Context, s *stream, part *protocol.PulledPartition, known window.Sequence) {
+	f := p.followed[part.Partition]
+	current := f != nil && !f.paused && f.leader == s.node && f.at.LeaderEpoch == part.LeaderEpoch
+	if !current || known < f.namedIn {
+		part.Release()
+		return
+	}
+	if n := len(part.Batches); n > 0 {
+		f.at.End, f.at.LastEpoch = endOf(part.Batches, f.at)
+		f.unsettled = append(f.unsettled, brought{f.at.End, n})
+		s.window.Delivered(n)
+	}
+	ctx.Send(f.from, &Pulled{PulledPartition: *part})
 }
 
 // endOf is where a log ends with some batches, as far as their headers can be believed: the replica checks them.

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication/window"
 )
 
 func TestTheNextPullCarriesTheProgressUnlessTheDiskIsSlow(t *testing.T) {
@@ -33,5 +34,5 @@ func TestTheNextPullCarriesTheProgressUnlessTheDiskIsSlow(t *testing.T) {
 	}
 
 	respond(m)
-	actortest.Take[*protocol.PullRecords](t, append(h.Advance(progressWait), h.EndTurn()...))
+	actortest.Take[*protocol.PullRecords](t, append(h.Advance(window.ProgressWait), h.EndTurn()...))
 }

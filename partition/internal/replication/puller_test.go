@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication/window"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
@@ -20,10 +21,10 @@ func TestFollowersBehindWaitForTheDisk(t *testing.T) {
 		return actortest.Take[*protocol.PullRecords](t, append(h.Deliver(msg), h.EndTurn()...))
 	}
 	m := asked(&Follow{From: replica, Leader: 2, At: protocol.PullPosition{Partition: tp0, LeaderEpoch: 3}})
-	if m.MaxBytes != BehindPulledMax {
+	if m.MaxBytes != window.BehindBytesMax {
 		t.Errorf("at first there is room for %d", m.MaxBytes)
 	}
-	large := batchOf(t, strings.Repeat("v", BehindPulledMax))
+	large := batchOf(t, strings.Repeat("v", window.BehindBytesMax))
 	m = asked(&protocol.RecordsPulled{Answer: protocol.Answer{ID: m.ID}, Partitions: []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 3, Batches: large}}})
 	if m.MaxBytes != 0 {
 		t.Errorf("with everything under way there is room for %d", m.MaxBytes)
@@ -33,7 +34,7 @@ func TestFollowersBehindWaitForTheDisk(t *testing.T) {
 		t.Errorf("when it is written the leader is told, and nothing else: %#v", sent)
 	}
 	at.Flushed = 1
-	if m = asked(&Progress{From: replica, At: at, Settled: 1}); m.MaxBytes != BehindPulledMax {
+	if m = asked(&Progress{From: replica, At: at, Settled: 1}); m.MaxBytes != window.BehindBytesMax {
 		t.Errorf("when it is on the disk there is room for %d", m.MaxBytes)
 	}
 }
@@ -104,7 +105,7 @@ func TestPullerSaysWhenTheRateIsExceeded(t *testing.T) {
 		t.Error("more is taken at once")
 	}
 	waited := time.Duration(0)
-	for ; waited < PullWait; waited += ThrottlePause {
+	for ; waited < window.RequestWait; waited += ThrottlePause {
 		for _, m := range actortest.Messages(append(h.Advance(ThrottlePause), h.EndTurn()...)) {
 			if again, ok := m.(*protocol.PullRecords); ok && !again.Throttled {
 				if waited < time.Second || waited > 3*time.Second {
