@@ -49,6 +49,9 @@ const (
 	partMax    = 64 << 10
 	// headRoom is more than what a large message has beside its records, in bytes.
 	headRoom = 4 << 10
+	// nodeWindow replaces the window of the bulk lane for responses to a node, so that replication can fill a long
+	// link. That node bounds them by its requests. Only the sender enforces a window, so every release accepts this.
+	nodeWindow = 32 << 20
 	// creditMax is more than anybody has to give back, in bytes.
 	creditMax = 1 << 40
 	// urgentMax bounds the frames that wait for nobody, in bytes. They pile up only if the other side asks for them and does not read.
@@ -290,6 +293,7 @@ type line struct {
 	buf     []byte // what is being written
 	writing bool
 	parting error // set: the connection ends when everything urgent is written
+	window  int   // the most that credit can be
 	credit  int   // bytes that the other side still takes
 	taken   int   // bytes that were taken and not given back yet
 
@@ -300,6 +304,7 @@ type line struct {
 // open begins with a connection.
 func (l *line) open(ctx *actors.Context, conn env.Conn, table *codec.Table) {
 	l.conn, l.credit, l.taken, l.silent, l.heard, l.said = conn, window[l.lane], 0, 0, false, false
+	l.window = l.credit
 	l.urgent, l.large, l.writing, l.parting = append(l.urgent[:0], preface...), nil, false, nil
 	l.inlet = &inlet{sys: ctx.System(), to: ctx.Self(), table: table, bytes: &l.gauge.in, lane: l.lane, cut: cutter{max: greetingFrameMax}}
 	conn.Receive(l.inlet)
@@ -441,7 +446,7 @@ func (l *line) take(a *arrived) {
 func (l *line) serve(ctx *actors.Context, f frame) bool {
 	switch f.kind {
 	case kindCredit:
-		l.credit = min(l.credit+int(min(f.number, creditMax)), window[l.lane])
+		l.credit = min(l.credit+int(min(f.number, creditMax)), l.window)
 	case kindPing:
 		l.urgent = numbered(l.urgent, kindPong, f.number)
 	case kindPong:

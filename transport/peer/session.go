@@ -173,7 +173,11 @@ func (s *session) admitted(m admitted) {
 		s.tab = m.tab
 		s.believe(s.tab)
 		s.greeting.welcome()
-		s.together, s.credit = true, window[s.lane]
+		s.window = window[s.lane]
+		if s.lane == Bulk && !s.greeting.peer.Client {
+			s.window = nodeWindow
+		}
+		s.together, s.credit = true, s.window
 	}
 	s.speak()
 }
