@@ -57,6 +57,9 @@ func (l listener) Address() string { return l.Addr().String() }
 func (l listener) serve(config *tls.Config, mixed bool, accept func(env.Conn)) {
 	for {
 		nc, err := l.Accept()
+		if socket, ok := nc.(*net.TCPConn); ok {
+			enlargeSendBuffer(socket) // replicated records travel in responses
+		}
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
