@@ -17,6 +17,9 @@ type nemesis struct {
 func (r *run) unleash() *nemesis {
 	m, p := &nemesis{run: r}, &r.plan
 	r.net.Link = p.Link
+	if p.distance > 0 {
+		m.mend()
+	}
 	for i, n := range r.nodes {
 		n.host.Disk.Writeback, n.host.Timing = p.Writeback, p.Timing
 		n.host.SetDrift([]float64{p.Drift, -p.Drift}[i%2]) // apart from its neighbours
@@ -107,7 +110,7 @@ func (m *nemesis) rewire(s *sim.Stream) {
 	for i, from := range m.nodes {
 		for j, to := range m.nodes {
 			wire := m.world.Wire(from.host, to.host)
-			*wire = sim.DefaultWire
+			*wire = m.plan.healthyWire()
 			if away > 0 {
 				wire.Cut = parted(i) != parted(j)
 				continue
@@ -156,7 +159,7 @@ func (m *nemesis) heal() {
 func (m *nemesis) mend() {
 	for _, n := range m.nodes {
 		for _, other := range m.nodes {
-			*m.world.Wire(n.host, other.host) = sim.DefaultWire
+			*m.world.Wire(n.host, other.host) = m.plan.healthyWire()
 		}
 	}
 }

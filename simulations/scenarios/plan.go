@@ -30,6 +30,8 @@ type Plan struct {
 	Kills, PowerLosses, CleanStops, CrashPoints, Pauses, ClockJumps, WriteErrors, SyncErrors, ReadErrors, FullDisks, Descriptors, Splits time.Duration
 	// Wires is the mean time between changes of how the network between the nodes is broken.
 	Wires time.Duration
+	// distance is added to the delay of each direction between two nodes.
+	distance time.Duration
 	// plot, if set, is played again and again, each time on a partition that is drawn.
 	plot plot
 	// Strikes is the mean time between faults of applications.

@@ -58,6 +58,7 @@ func All() []Scenario {
 			streamsStaleLeader},
 		{"coordinator-reload", "after a power loss, decided transactions complete and members stay fenced",
 			coordinatorReload},
+		{"long-links", "the scenarios of replicated with 1 to 40 ms of round trip between the nodes", longLinks},
 		{"quick-restart", "the only replica restarts before it is fenced, and gets a new leader epoch", quickRestart},
 		{"backup", "every restore point has what the clients did, under faults of nodes and the bucket", Backup},
 		{"backup-restore", "backup, with restores of topics and of the whole cluster under the same faults",

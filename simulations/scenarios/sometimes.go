@@ -6,6 +6,7 @@ var Sometimes = map[string][]string{
 	"swarm": sometimesAlone, "cluster": sometimesTogether, "shares": sometimesShared, "balancing": sometimesBalanced,
 	"operator": sometimesOperated(), "schemas": sometimesRegistered, "combined": sometimesCombined,
 	"tiered": sometimesTiered, "backup": sometimesBackedUp, "backup-restore": sometimesRestored,
+	"long-links": {"sometimes: partition: records arrive while more replica fetches wait"},
 }
 
 var sometimesBackedUp = []string{
