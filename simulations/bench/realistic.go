@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"path/filepath"
@@ -149,6 +150,7 @@ func (r *run) atFixedRate(t *traffic) (sample, error) {
 		r.progress("holding %s at %d records/s for %v; pids %v", t.label, r.rate, r.span, pids)
 	}
 	compiled := compilerCPUOf(t.brokers)
+	counted := callsOf(t.brokers)
 	began := time.Now()
 	got, err := t.offer(trial{rate: r.rate, leadIn: leadIn, span: r.span})
 	if err != nil {
@@ -162,6 +164,10 @@ func (r *run) atFixedRate(t *traffic) (sample, error) {
 		"broker cores": got.cores(got.brokers), "client cores": got.cores(got.clients),
 		"CPU us/record": perRecord(got.brokers), "machine CPU us/record": perRecord(got.machine()),
 		"p50 ms": got.P50, "p99 ms": got.P99,
+	}
+	if r.hold {
+		offered := float64(r.rate) * (leadIn + r.span).Seconds()
+		maps.Copy(s, callsOf(t.brokers).perRecord(counted, offered))
 	}
 	if t.jvm {
 		s["JIT cores"] = compiling
