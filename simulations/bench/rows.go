@@ -24,6 +24,7 @@ const (
 	tiering   // selected by "tiered", and not by "all"
 	backups   // selected by "backup", and not by "all"
 	tables    // selected by "iceberg", and not by "all"
+	delayed   // selected by "delayed", and not by "all"; runs in a new network namespace
 )
 
 // rows run in this order. Those that share single nodes are adjacent, so that Kafka starts once for them.
@@ -70,6 +71,9 @@ var rows = []row{
 	{"iceberg-backfill", tables, (*run).icebergBackfillRow, "a topic into a table: the broker, troupe connect, Java"},
 	{"iceberg-memory", tables, (*run).icebergMemoryRow, "peak RSS during the backfill of 100 partitions"},
 	{"iceberg-delay", tables, (*run).icebergDelayRow, "from produce to the table, with the default commit interval"},
+	{"delayed-acks", delayed, (*run).delayedAcksRow, "acks=all with -round-trip between three brokers"},
+	{"delayed-replication", delayed, (*run).delayedReplicationRow, "one partition's rate with and without that delay"},
+	{"delayed-consumer", delayed, (*run).delayedConsumerRow, "a distant consumer: the default send buffer, and -1"},
 }
 
 // selectRows interprets -rows.
@@ -80,13 +84,15 @@ func selectRows(list string) ([]row, error) {
 	case "":
 		wanted = func(r row) bool { return r.traits&published != 0 }
 	case "all":
-		wanted = func(r row) bool { return r.traits&(shorthand|tiering|backups|tables) == 0 }
+		wanted = func(r row) bool { return r.traits&(shorthand|tiering|backups|tables|delayed) == 0 }
 	case "tiered":
 		wanted = func(r row) bool { return r.traits&tiering != 0 }
 	case "backup":
 		wanted = func(r row) bool { return r.traits&backups != 0 }
 	case "iceberg":
 		wanted = func(r row) bool { return r.traits&tables != 0 }
+	case "delayed":
+		wanted = func(r row) bool { return r.traits&delayed != 0 }
 	default:
 		for _, name := range names {
 			if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
