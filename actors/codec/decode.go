@@ -103,9 +103,7 @@ func (dec *decoder) value(s *shape, v reflect.Value) error {
 		v.SetBytes(b)
 		return err
 	case kindByteArray:
-		b, err := dec.DecodeBytes()
-		reflect.Copy(v, reflect.ValueOf(b))
-		return err
+		return dec.byteArray(v)
 	case kindPointer:
 		v.Set(reflect.New(s.elem.typ))
 		return dec.value(s.elem, v.Elem())
@@ -133,6 +131,15 @@ func (dec *decoder) bytes() ([]byte, error) {
 	at := len(dec.owned) - dec.in.Len()
 	_, err = dec.in.Seek(int64(n), io.SeekCurrent)
 	return dec.owned[at : at+n : at+n], err
+}
+
+// byteArray reads into an array, whose length the scan has checked.
+func (dec *decoder) byteArray(v reflect.Value) error {
+	if _, err := dec.DecodeBytesLen(); err != nil {
+		return err
+	}
+	_, err := io.ReadFull(dec.in, v.Bytes())
+	return err
 }
 
 // deadlineIn is the deadline that is left away from now; 0 if there is none. One beyond the end of time is at its end.

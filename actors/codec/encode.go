@@ -100,7 +100,7 @@ func encodeByteArray(enc *msgpack.Encoder, v reflect.Value) error {
 		fresh.Set(v)
 		v = fresh
 	}
-	return enc.EncodeBytes(v.Slice(0, v.Len()).Bytes())
+	return enc.EncodeBytes(v.Bytes())
 }
 
 func encodeSlice(enc *msgpack.Encoder, s *shape, v reflect.Value, now time.Duration) error {
