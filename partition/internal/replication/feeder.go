@@ -413,6 +413,7 @@ func (s *feedSession) take(q *feedQueue, table *view.Table) (parts []protocol.Pu
 		p.queued, p.reading, p.grown = true, false, false
 	}
 	q.waiting = append(left, q.waiting...)
+	parts = m.parts[:0] // filtered in place
 	for i, part := range m.parts {
 		p, more := m.of[i], m.of[i].grown
 		if p.reading, p.grown = false, false; s.partitions[p.at.Partition] != p {
