@@ -13,12 +13,8 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
-const (
-	// pullGrace is how long an answer may take on the way.
-	pullGrace = 5 * time.Second
-	// repullPause is how long a leader is left alone that could not be asked.
-	repullPause = 50 * time.Millisecond
-)
+// repullPause is the backoff after a failed request.
+const repullPause = 50 * time.Millisecond
 
 // PullerConfig is what the followers of a node need of the others.
 type PullerConfig struct {
@@ -321,7 +317,7 @@ func (p *puller) pull(ctx *actors.Context, s *stream, throttled bool) (sent bool
 	s.full = false
 	s.throttled = throttled
 	s.logDepth(ctx, m.Credit.Depth)
-	id := ctx.Request(to, m, window.RequestWait+pullGrace)
+	id := ctx.Request(to, m, grant.Timeout)
 	s.window.Sent(now, id)
 	return true
 }

@@ -21,6 +21,10 @@ const (
 
 	// RequestWait is how long a leader may hold a request.
 	RequestWait = 10 * time.Second
+	// transitMax is how long a response may take on top of that. On a long link it can queue behind other responses,
+	// so it gets enough for a link of 300 KB/s. There, the next response reveals a lost one.
+	transitMax     = 5 * time.Second
+	longTransitMax = 35 * time.Second
 	// ProgressWait is how long a request waits for the replicas' progress, so that one message carries both. It does
 	// not wait while progressWaitBytes are unsettled: the network and the disk should then work at once.
 	ProgressWait      = 4 * time.Millisecond
@@ -56,8 +60,9 @@ type request struct {
 // Grant is what the next request allows the leader.
 type Grant struct {
 	Credit      protocol.PullCredit
-	BehindBytes int // for lagging replicas
-	Wait        time.Duration
+	BehindBytes int           // for lagging replicas
+	Wait        time.Duration // at the leader
+	Timeout     time.Duration
 }
 
 // Next returns the number of the next request.
@@ -85,11 +90,12 @@ func (f *Follower) Due() (latest time.Duration, due bool) {
 
 // Grant returns the terms of the next request.
 func (f *Follower) Grant() Grant {
-	g := Grant{BehindBytes: f.behindRoom(), Wait: RequestWait}
+	g := Grant{BehindBytes: f.behindRoom(), Wait: RequestWait, Timeout: RequestWait + transitMax}
 	g.Credit.Depth, g.Credit.Interval = f.pace()
 	if !f.long() {
 		return g
 	}
+	g.Timeout = RequestWait + longTransitMax
 	g.Credit.Outstanding = len(f.outstanding)
 	g.Credit.Bytes = min(f.link.windowBytes+ResponseBytesMax, UnsettledBytesMax-f.unsettled)
 	if len(f.outstanding) < g.Credit.Depth/2 {

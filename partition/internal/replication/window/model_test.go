@@ -26,6 +26,7 @@ type model struct {
 	follower         Follower
 	received, stored int
 	restart          bool
+	timeouts         []time.Duration // of all requests
 	wantedSession    uint64
 
 	leader         Leader
@@ -162,7 +163,7 @@ func (m *model) receiveResponses() {
 		m.received += r.bytes
 		m.bytes += r.bytes
 	}
-	if all := m.follower.outstanding; len(all) > 0 && m.now-all[0].sentAt > RequestWait+5*time.Second {
+	if all := m.follower.outstanding; len(all) > 0 && m.now > m.timeouts[all[0].id-1] {
 		m.fail(all[0].id)
 	}
 }
@@ -199,6 +200,7 @@ func (m *model) request() {
 	}
 	m.follower.Sent(m.now, r.ID)
 	m.requests = append(m.requests, transit{due: m.now + m.roundTrip/2, request: r, from: m.received})
+	m.timeouts = append(m.timeouts, m.now+grant.Timeout)
 	m.requestsSent++
 	m.mostOutstanding = max(m.mostOutstanding, len(m.follower.outstanding))
 }

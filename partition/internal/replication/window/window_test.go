@@ -71,6 +71,16 @@ func TestTheWindowFillsTheLinkWithoutALongQueue(t *testing.T) {
 	}
 }
 
+func TestASaturatedSlowLinkKeepsItsSession(t *testing.T) {
+	m := newModel(t, 1, far)
+	m.linkRate, m.produceRate = 3e5, 1e5
+	m.run(time.Second)
+	m.produceRate = 1e7
+	if got := m.run(3 * time.Minute); m.session != 1 || got.mostOutstanding == 1 {
+		t.Errorf("session %d: %+v", m.session, got)
+	}
+}
+
 func TestALaggingReplicaKeepsItsDiskBusyWithAShortQueue(t *testing.T) {
 	m := newModel(t, 1, far)
 	m.lagging, m.produceRate, m.diskRate = true, 1e9, 2e8
