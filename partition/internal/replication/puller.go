@@ -300,7 +300,7 @@ func (p *puller) pull(ctx *actors.Context, s *stream, throttled bool) (sent bool
 	now, grant := ctx.Mono(), s.window.Grant()
 	m := &protocol.PullRecords{
 		Node: p.Node, Incarnation: p.Incarnation, Full: s.full, Partitions: s.news, Progress: s.unsure,
-		MaxBytes: grant.BehindBytes, Deadline: now + grant.Wait, Throttled: throttled,
+		MaxBytes: p.behindBytes(grant), Deadline: now + grant.Wait, Throttled: throttled,
 	}
 	if p.Pipelined != nil && p.Pipelined() {
 		m.Credit = grant.Credit
@@ -320,6 +320,16 @@ func (p *puller) pull(ctx *actors.Context, s *stream, throttled bool) (sent bool
 	id := ctx.Request(to, m, grant.Timeout)
 	s.window.Sent(now, id)
 	return true
+}
+
+// behindBytes limits a grant to a second of the throttled rate, or one response: the leader keeps sending for a round
+// trip after the rate is exceeded.
+func (p *puller) behindBytes(grant window.Grant) int {
+	rate, throttles := p.throttle.On()
+	if !throttles || grant.Credit.Depth == 1 {
+		return grant.BehindBytes
+	}
+	return int(min(int64(grant.BehindBytes), max(rate, behindBytesMax)))
 }
 
 // logDepth logs when pipelining starts or ends.

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -193,5 +194,16 @@ func TestAThrottleIsAnnouncedWhileRequestsAreOutstanding(t *testing.T) {
 	p.advance(3 * time.Second)
 	if p.latest().Throttled {
 		t.Error("the leader is not told to resume")
+	}
+}
+
+func TestAThrottleLimitsTheWindowOfLaggingReplicas(t *testing.T) {
+	for rate, limited := range map[int64]bool{1000: true, math.MaxInt64: false} {
+		p := newPipeline(t, PullerConfig{Table: view.NewTable(), Rate: func() int64 { return rate }})
+		p.value = strings.Repeat("v", window.ResponseBytesMax)
+		p.deliver(p.response(0))
+		if got := p.latest().MaxBytes; (got == behindBytesMax) != limited {
+			t.Errorf("at %d bytes/s: %d bytes", rate, got)
+		}
 	}
 }
