@@ -29,24 +29,28 @@ type PullerConfig struct {
 	Pipelined func() bool
 }
 
-// NewPuller is the actor that brings the replicas of a node what their leaders have. It has one conversation with each other node, about all partitions
-// that are followed there: what is idle costs nothing. Source: ReplicaFetcherThread, KIP-227.
+// NewPuller is the actor that fetches for all followers on a node. It has one session with each leader node, in which
+// idle partitions cost nothing. Source: ReplicaFetcherThread, KIP-227.
 func NewPuller(c PullerConfig) actors.Spec {
 	return actors.Spec{Name: "puller", New: func() actors.Actor {
-		return &puller{PullerConfig: c, followed: map[protocol.TopicPartition]*followed{}, throttle: Throttle{table: c.Table, Rate: c.Rate}}
+		return &puller{
+			PullerConfig: c, followed: map[protocol.TopicPartition]*followed{},
+			throttle: Throttle{table: c.Table, Rate: c.Rate},
+		}
 	}}
 }
 
 // Between a replica that follows and the puller.
 type (
-	// Follow says where a follower stands: when it begins to follow, and whenever its log does not continue what it was brought last.
+	// Follow gives a follower's position: when it starts to follow, and whenever its log does not end where the last
+	// response did.
 	Follow struct {
 		control
 		From   actors.PID
 		Leader protocol.NodeID // NoNode: it follows nobody any more
 		At     protocol.PullPosition
 	}
-	// Pause says that a follower could not take what it was brought. Nothing that comes behind is of use to it, until its next follow.
+	// Pause says that a follower has refused a batch. It cannot use later ones until its next Follow.
 	Pause struct {
 		control
 		From actors.PID
@@ -57,7 +61,7 @@ type (
 		control
 		From    actors.PID
 		At      protocol.ReplicaPosition
-		Settled int64 // exclusive: what need not be waited for, on the disk with durability=disk, and in the page cache without
+		Settled int64 // exclusive: flushed with durability=disk, otherwise appended
 	}
 	// Pulled is what the leader has to say to a follower.
 	Pulled struct {
