@@ -34,7 +34,11 @@ type delayedLoad struct {
 func betweenBrokers(roundTrip time.Duration) route {
 	return route{fmt.Sprint(roundTrip, " between brokers"), roundTrip, func(s process.Subject) process.Subject {
 		if s.Name == "kafka" {
-			return withDelayedListener(s).With(map[string]string{"inter.broker.listener.name": "DELAYED"})
+			return withDelayedListener(s).With(map[string]string{
+				"inter.broker.listener.name": "DELAYED",
+				// With its small default buffers, the rows would measure only those.
+				"socket.send.buffer.bytes": "-1", "replica.socket.receive.buffer.bytes": "-1",
+			})
 		}
 		return withDelayedPeers(s)
 	}}

@@ -90,12 +90,8 @@ func (r *run) delayedReplicationRow() (err error) {
 	}
 	load := delayedLoad{name: "one partition RF 3", measure: measure}
 	subjects := []string{troupeOS, baselineOS, defaultKafka}
-	// Kafka's default buffers of 100 and 64 KiB would limit it to about 2 MB/s at 40 ms.
-	settings := merged(rolling, map[string]string{
-		"socket.send.buffer.bytes": "-1", "replica.socket.receive.buffer.bytes": "-1",
-	})
 	for _, via := range []route{betweenBrokers(r.roundTrip), betweenBrokers(0), {name: "loopback"}} {
-		err = errors.Join(err, r.compareOver(via, newArena(replicas, settings), subjects, load))
+		err = errors.Join(err, r.compareOver(via, newArena(replicas, rolling), subjects, load))
 	}
 	return err
 }
