@@ -75,12 +75,13 @@ func (f *Follower) Full() bool { return f.unsettled >= UnsettledBytesMax }
 // until the returned time.
 func (f *Follower) Due() (latest time.Duration, due bool) {
 	depth, _ := f.pace()
+	needed := len(f.outstanding) < depth || f.owesCredit && f.long()
 	switch {
 	case f.Full():
 		return 0, false
 	case f.hasRoomAgain():
 		return 0, true
-	case len(f.outstanding) >= depth && !(f.owesCredit && f.long()):
+	case !needed:
 		return 0, false
 	case f.unsettled > 0 && f.unsettled < progressWaitBytes:
 		return f.heldUntil, true
