@@ -69,7 +69,7 @@ func timeAcks(producer *kgo.Client, rate int, span time.Duration) (latencyResult
 			if err != nil {
 				failure = err
 			} else if due >= leadIn {
-				hist.RecordValue((time.Since(start) - due).Microseconds())
+				_ = hist.RecordValue(min(time.Since(start)-due, time.Minute).Microseconds()) // within its range
 			}
 		})
 	}
@@ -136,7 +136,9 @@ func delayedConsumer(name string) delayedLoad {
 // repeat fetches the start of partition 0 for at least span. It times whole fetches, because one can take seconds.
 func (l fetchLoad) repeat(c *client, span time.Duration) (megabytesPerSecond float64, _ error) {
 	start, bytes := time.Now(), 0
-	c.conn.SetDeadline(start.Add(span + time.Minute))
+	if err := c.conn.SetDeadline(start.Add(span + time.Minute)); err != nil {
+		return 0, err
+	}
 	for time.Since(start) < span {
 		if _, err := c.conn.Write(fetchFrame(l.Topic, 0, 0, l.MaxBytes)); err != nil {
 			return 0, err
