@@ -330,4 +330,4 @@ func (c *cell) Unwatch(pid PID) {
 	}
 }
 
-func (c *cell) Offload(work func() any) { c.offload(work) }
+func (c *cell) Offload(work func() any) { c.offload(c.sys.config.Env.Offload, work) }

@@ -178,10 +178,10 @@ type offloaded struct {
 	panicked *Failure
 }
 
-func (c *cell) offload(work func() any) {
+func (c *cell) offload(threads env.Offload, work func() any) {
 	done := &offloaded{}
 	c.sys.working.Add(1)
-	c.sys.config.Env.Offload.Run(func() {
+	threads.Run(func() {
 		defer c.sys.working.Done()
 		defer func() {
 			if p := recover(); p != nil {

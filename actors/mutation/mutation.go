@@ -161,6 +161,8 @@ const (
 	BackupMissesTombstones
 	BackupIgnoresDivergence
 	BackupCollectsEarly
+	DrainSkipsTails
+	AckBeforeWrite
 	count
 )
 
@@ -319,6 +321,8 @@ var Table = []Entry{
 	{BackupMissesTombstones, "backup-misses-tombstones", "a backup continues after compaction has removed tombstones"},
 	{BackupIgnoresDivergence, "backup-ignores-divergence", "a backup continues a log that has other records now"},
 	{BackupCollectsEarly, "backup-collects-early", "an object is deleted that a later restore point introduces"},
+	{DrainSkipsTails, "drain-skips-tails", "a file of the flush journal is reused while its records are in memory"},
+	{AckBeforeWrite, "ack-before-write", "durability=os acknowledges records that are in the leader's memory alone"},
 }
 
 // Streamed reports whether the bug is one of the tasks of streams applications, of what runs them, or of their groups.

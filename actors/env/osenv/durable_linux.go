@@ -40,7 +40,8 @@ func (d *durable) WriteAt(p []byte, off int64) (int, error) {
 	if d.direct == nil || len(p) == 0 || len(p)%env.BlockSize != 0 || off%env.BlockSize != 0 {
 		return d.DurableFile.WriteAt(p, off)
 	}
-	if len(p) >= contiguousFrom && len(p) <= contiguousSize && d.mapContiguous() {
+	inHugePage := uintptr(unsafe.Pointer(unsafe.SliceData(p)))%env.HugePageSize == 0
+	if !inHugePage && len(p) >= contiguousFrom && len(p) <= contiguousSize && d.mapContiguous() {
 		p = d.contiguous[:copy(d.contiguous, p)]
 	} else if !aligned(p) {
 		if len(d.block) < len(p) {

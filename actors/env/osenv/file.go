@@ -11,12 +11,19 @@ type file struct {
 	f       *os.File
 	fd      int
 	support func() support
+	direct  *file // for WriteDirect; nil until its first call
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error)  { return f.f.ReadAt(p, off) }
 func (f *file) WriteAt(p []byte, off int64) (int, error) { return f.f.WriteAt(p, off) }
 func (f *file) Truncate(size int64) error                { return f.f.Truncate(size) }
-func (f *file) Close() error                             { return f.f.Close() }
+
+func (f *file) Close() error {
+	if f.direct != nil {
+		_ = f.direct.Close() // a Sync reports what became of its writes
+	}
+	return f.f.Close()
+}
 
 func (f *file) Size() (int64, error) {
 	info, err := f.f.Stat()

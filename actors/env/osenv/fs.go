@@ -105,7 +105,7 @@ func (r *rooted) file(name string, flag int) (env.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &file{f, int(f.Fd()), r.support}, nil
+	return &file{f: f, fd: int(f.Fd()), support: r.support}, nil
 }
 
 func (r *rooted) Mkdir(name string) error {

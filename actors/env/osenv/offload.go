@@ -1,6 +1,10 @@
 package osenv
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/troupe-broker/troupe/actors/env"
+)
 
 // OffloadTasks is how many offloaded tasks run beside each other: more than a disk has use for, fewer than hurts. Tasks beyond wait
 // in the order they came; their number is bounded by the actors that wait for them.
@@ -16,6 +20,9 @@ type Offload struct {
 
 // NewOffload makes an env.Offload of at most max goroutines.
 func NewOffload(max int) *Offload { return &Offload{max: max} }
+
+// NewPool implements env.OffloadPools.
+func (*Offload) NewPool(threads int) env.Offload { return NewOffload(threads) }
 
 // Run implements env.Offload.
 func (o *Offload) Run(work func()) {
