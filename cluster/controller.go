@@ -532,9 +532,13 @@ func (c *Controller) stop() {
 	if c.member == nil {
 		return
 	}
-	if err := c.member.Close(c.failure == nil); err != nil {
-		c.ctx.Logger().Error("cannot close the metadata log", "error", err)
-	}
+	member, clean, logger := c.member, c.failure == nil, c.ctx.Logger()
+	c.ctx.Offload(func() any { // System.Shutdown waits for it
+		if err := member.Close(clean); err != nil {
+			logger.Error("cannot close the metadata log", "error", err)
+		}
+		return nil
+	})
 }
 
 // Failed implements actors.FailureHandler: a panic ends the node like a failed disk does.

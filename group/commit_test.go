@@ -141,6 +141,7 @@ func TestAPartitionThatFailsTakesItsShardAlongAndBringsItBack(t *testing.T) {
 		w.commit(id, at("t", 0, 1))
 	}
 	w.host.Disk.Inject(&sim.Rule{Op: sim.OpWrite, Pattern: "data/" + w.log(protocol.OffsetsTopic, "g").Partition.String() + "/*.log", Effect: sim.EIO, Times: 1})
+	w.host.Disk.Inject(&sim.Rule{Op: sim.OpWrite, Pattern: "data/*journal*", Effect: sim.EIO})
 	got := send[*protocol.OffsetsCommitted](w, w.coordinator("g"), committing("g", at("t", 0, 6)))
 	w.until("an answer", func() bool { return *got != nil })
 	if code := (*got).Codes[0]; code != protocol.NotCoordinator && code != protocol.CoordinatorNotAvailable {

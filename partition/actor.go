@@ -29,6 +29,7 @@ type replicaActor struct {
 	out     *replica.Out // what the turn wants done; nil between turns
 
 	following
+	backpressure
 	refill  int64 // a log that was cut before damage is whole again when it ends here; 0: it is
 	timer   actors.TimerID
 	timerAt time.Duration // monotonic; 0 while no timer is set
@@ -43,9 +44,14 @@ type wake struct{}
 // Receive handles one message. Everything that is written, published or answered because of an append waits for EndTurn.
 func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 	a.begin()
-	if a.holds(msg) {
+	if a.holds(msg) || a.defers(ctx, msg) {
 		return
 	}
+	a.resumeAll(ctx, msg)
+	a.dispatch(ctx, msg)
+}
+
+func (a *replicaActor) dispatch(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *protocol.Produce, *protocol.PartitionsAdded, *replica.AskAgain, *protocol.DeleteRecords, *protocol.ForgetAwait:
 		a.step(ctx, m)
@@ -70,6 +76,14 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 		a.replicate(ctx, m)
 	case *flushed:
 		a.flushed(ctx, m)
+	case *writeTail:
+		a.tailWritten(ctx, m)
+	case memoryAvailable:
+		a.awaitsMemory = false
+	case *timestampSearch:
+		a.searched(ctx, m)
+	case ageRead:
+		a.ageRead(ctx, m)
 	case *startSaved:
 		a.write(ctx)
 		a.trimmed(ctx, m.start, m.err)
@@ -115,14 +129,17 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 // EndTurn writes what the turn collected, publishes what it changed and answers what that allows.
 func (a *replicaActor) EndTurn(ctx *actors.Context) {
 	a.begin()
+	a.resume(ctx)
 	if a.cutting != nil || a.ending == closed { // the log is not the actor's
 		return
 	}
 	a.write(ctx)
+	a.writeIfDue(ctx)
 	a.flushIfDue(ctx)
 	a.fail(ctx, a.replaceWhenSafe(ctx))
 	a.settle(ctx)
 	a.fail(ctx, a.trimIfFull(ctx, a.retainable()))
+	a.searchIfDue(ctx)
 	a.moveRemoteStart(ctx)
 	a.saveStarts(ctx)
 	a.saveSnapshot(ctx)
@@ -273,6 +290,9 @@ func (a *replicaActor) arm(ctx *actors.Context) {
 	if a.flushAt != 0 {
 		at = min(at, a.flushAt)
 	}
+	if a.writeAt != 0 {
+		at = min(at, a.writeAt)
+	}
 	if at == replica.Never || a.timerAt != 0 && a.timerAt <= at {
 		return
 	}
@@ -286,6 +306,9 @@ func (a *replicaActor) arm(ctx *actors.Context) {
 func (a *replicaActor) wake(ctx *actors.Context) {
 	a.timerAt = 0
 	a.moved = true
+	if a.writeAt <= ctx.Mono() {
+		a.writeAt = 0
+	}
 	if a.flushAt != 0 && a.flushAt <= ctx.Mono() && a.ending != closed {
 		a.flushAt = 0
 		a.flush(ctx)
@@ -294,7 +317,7 @@ func (a *replicaActor) wake(ctx *actors.Context) {
 
 // flushed takes the result of a flush. With one that is put off the snapshot that waits for it is refused.
 func (a *replicaActor) flushed(ctx *actors.Context, m *flushed) {
-	commit := m.task.IsCommit()
+	commit, index := m.task.IsCommit(), m.task.IsIndex()
 	if !commit {
 		a.flushing = false
 	}
@@ -308,11 +331,18 @@ func (a *replicaActor) flushed(ctx *actors.Context, m *flushed) {
 	}
 	if done {
 		a.machine.Flushed(a.log.FlushedOffset())
+		a.machine.Written(a.log.WrittenOffset())
 		a.moved = true
 	} else if !a.flushing && a.snapshot != nil && !a.snapshot.writing { // what waits for it may be what frees the disk: retention, a deletion, a move
 		a.snapshotSaved(ctx, &snapshotSaved{m.err})
 	}
-	if commit {
+	if !done {
+		a.stall(ctx)
+	}
+	if index && a.flushWanted {
+		a.flush(ctx)
+	}
+	if commit || index && a.flushing {
 		return
 	}
 	a.answerRound(ctx, a.machine.HighWatermark())
@@ -405,7 +435,7 @@ func (a *replicaActor) retire(ctx *actors.Context, why ending, fault protocol.Fa
 
 // retireWhenQuiet goes on with retire when no flush and no snapshot holds the log.
 func (a *replicaActor) retireWhenQuiet(ctx *actors.Context) {
-	if a.flushing || a.snapshot != nil || a.log.Committing() {
+	if a.flushing || a.writing || a.snapshot != nil || a.log.Committing() {
 		return
 	}
 	switch a.ending {
@@ -425,6 +455,7 @@ func (a *replicaActor) abandon(ctx *actors.Context, fault protocol.Fault) {
 	a.shut(fault)
 	a.machine.Resign(fault, a.out)
 	a.reply(ctx)
+	a.dropDeferred(ctx)
 	a.refuseCleaner(ctx, fault)
 }
 

@@ -9,8 +9,10 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/tail"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -26,8 +28,19 @@ type stage struct {
 	t      *testing.T
 	actor  *replicaActor
 	faults *faults
+	tails  *storage.Tails
 	expiry time.Duration // of producers
 }
+
+const stageTailBytes = 64 << 20
+
+// stageClock shows the time of the harness.
+type stageClock struct {
+	env.Clock
+	s *stage
+}
+
+func (c stageClock) Mono() time.Duration { return c.s.Mono() }
 
 func newStage(t *testing.T, config protocol.LogConfig) *stage {
 	fsys, err := osenv.New().OpenFS(t.TempDir())
@@ -37,7 +50,13 @@ func newStage(t *testing.T, config protocol.LogConfig) *stage {
 	s := &stage{t: t, faults: &faults{}, expiry: 24 * time.Hour}
 	files := faultFS{fsys, s.faults}
 	l := leadOf(tp0, config)
-	out := openAll(&place{fs: files, files: storage.NewFiles(files, 0), host: hostPID, flusher: flusherPID, node: 1, producerExpiry: func() time.Duration { return s.expiry }}, slog.New(slog.DiscardHandler),
+	account := tail.NewPool(stageTailBytes, nil).Account(1)
+	s.tails = storage.NewTails(storage.TailsConfig{FS: files, Clock: stageClock{s: s}, Account: account})
+	directory := &place{
+		tails: s.tails, fs: files, files: storage.NewFiles(files, 0), host: hostPID, flusher: flusherPID, node: 1,
+		producerExpiry: func() time.Duration { return s.expiry },
+	}
+	out := openAll(directory, slog.New(slog.DiscardHandler),
 		[]opening{{tp: tp0, lead: &l, config: &config, create: true}})[0]
 	if out.err != nil {
 		t.Fatal(out.err)
@@ -48,9 +67,30 @@ func newStage(t *testing.T, config protocol.LogConfig) *stage {
 	return s
 }
 
-// turn delivers messages and ends the turn.
+// turn delivers messages and ends the turn. Like the flusher, it measures the disk and runs each writeTail.
 func (s *stage) turn(msgs ...any) (effects []actortest.Effect) {
 	s.t.Helper()
+	s.tails.MeasureSpace()
+	for _, e := range s.bareTurn(msgs...) {
+		sent, _ := e.(actortest.Sent)
+		if m, ok := sent.Msg.(*writeTail); ok {
+			m.task.Run()
+			effects = append(effects, s.turn(m)...)
+		} else {
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+// fillDisk fills the disk, long enough ago that the last measurement is outdated.
+func (s *stage) fillDisk() {
+	s.faults.fail(&s.faults.write, errDiskFull)
+	s.Advance(time.Second)
+}
+
+// bareTurn leaves the flusher's part to the test.
+func (s *stage) bareTurn(msgs ...any) (effects []actortest.Effect) {
 	for _, m := range msgs {
 		effects = append(effects, s.Deliver(m)...)
 	}
@@ -107,8 +147,8 @@ func TestTurnIsOneWriteAndOneFlush(t *testing.T) {
 			t.Errorf("buffer %d was released %d times", i+1, r.n.Load())
 		}
 	}
-	if n := s.faults.writes.Load(); n != 1 {
-		t.Errorf("%d writes", n)
+	if n := s.faults.writes.Load(); n != 0 {
+		t.Errorf("%d writes within the turn", n)
 	}
 	task := actortest.Take[*flush](t, effects)
 	timer, _ := effects[2].(actortest.TimerSet)
@@ -120,6 +160,9 @@ func TestTurnIsOneWriteAndOneFlush(t *testing.T) {
 		t.Errorf("the timer is set to %v", timer.After)
 	}
 	got := answers(s.flush(effects))
+	if n := s.faults.writes.Load(); n != 1 {
+		t.Errorf("%d writes", n)
+	}
 	want := []int64{0, 2, 3, 3}
 	if len(got) != len(want) {
 		t.Fatalf("%d answers", len(got))
@@ -197,7 +240,7 @@ func TestOneTimerServesTheEarliestDeadline(t *testing.T) {
 // A turn that the disk refuses is undone as a whole: its second batch must not be mistaken for a duplicate later, nor leave a gap.
 func TestRefusedTurnIsUndone(t *testing.T) {
 	s := newStage(t, diskConfig())
-	s.faults.fail(&s.faults.write, errDiskFull)
+	s.fillDisk()
 	a, r1 := s.message(1, producing{pid: 9})
 	b, r2 := s.message(2, producing{pid: 9, sequence: 1})
 	c, r3 := s.message(3, producing{pid: 9, sequence: 1})
@@ -520,10 +563,13 @@ func TestLargeTurnIsWrittenInParts(t *testing.T) {
 		m, _ := s.message(id, producing{value: value})
 		msgs = append(msgs, m)
 	}
-	effects := s.turn(msgs...)
-	if n := s.faults.writes.Load(); n != 2 {
-		t.Errorf("%d writes for 10 MiB", n)
+	for _, m := range msgs {
+		s.Deliver(m)
 	}
+	if end := s.actor.log.EndOffset(); end != 16 {
+		t.Errorf("%d of 20 batches were appended before the end of the turn", end)
+	}
+	effects := s.EndTurn()
 	if got := answers(s.flush(effects)); len(got) != 20 {
 		t.Errorf("%d answers", len(got))
 	}

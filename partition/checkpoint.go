@@ -150,7 +150,7 @@ func (h *Host) startCheckpoint(ctx *actors.Context, d *logDir) {
 	}
 	d.saves, d.writing, d.suspected = nil, true, false
 	fsys := d.fs
-	ctx.Offload(func() any {
+	ctx.OffloadTo(d.place.threads, func() any {
 		out.err = storage.WriteOffsets(fsys, storage.LogStartsName, starts)
 		if out.err == nil && all && len(watermarks)+len(out.truncated) > 0 {
 			out.err = storage.WriteOffsets(fsys, storage.HighWatermarksName, watermarks)

@@ -11,14 +11,16 @@
 // # One turn
 //
 // Receive has the machine decide about a Produce: it assigns the offsets and patches the batch. EndTurn has the keeper write all the
-// batches of the turn by one storage.Log.Append (one pwritev) and ask the flusher for an fdatasync, and the machine give the buffers back
+// batches of the turn by one storage.Log.Append (a copy into its tail) and ask the flusher to commit them,
+// and the machine give the buffers back
 // and park the acknowledgements; then it publishes a new View and answers whoever waited for that. A refused write (a full disk) leaves no
-// trace: see replica.Machine.NotAppended.
+// trace: see replica.Machine.NotAppended. Batches that the tail has no memory for wait in backpressure.go.
 //
 // # Reading
 //
 // Reads do not pass through the actor. Handle.View is an atomic pointer to an immutable View, good on any goroutine, and a reader
-// that finds nothing parks with protocol.AwaitRecords. A Handle is looked up in the Table for every request and not kept: a
+// that finds nothing parks with Handle.Await or protocol.AwaitRecords.
+// A Handle is looked up in the Table for every request and not kept: a
 // partition that failed and recovered has a new Handle with a new PID. For other nodes, which have no Table of this one, NewRouter looks it up.
 //
 // # Replicas on other nodes
@@ -28,8 +30,9 @@
 //	follower's node   replica -- where it stands --> puller == one session for each node ==> feeder   leader's node
 //	                  replica <----- batches ------- puller <====== answers, batched ======= feeder <-- has grown -- leader
 //
-// The puller (puller.go) has one question under way to each node that leads something followed here; the feeder (feeder.go) answers it when there is
-// something, read from the files through the leader's View. So what is idle costs nothing. Followers in sync come first: producers wait for them. Those behind
+// The puller (puller.go) has one or more requests outstanding at each node
+// that leads something followed here; the feeder (feeder.go) answers it when there is
+// something, read through the leader's View. So what is idle costs nothing. Followers in sync come first: producers wait for them. Those behind
 // get a bounded piece with every answer, and no more than their disk keeps up with. A follower stores batches as they are. It tells the
 // leader where it is, on its disk and in all, and that moves the high watermark. Before the first batch of a leader epoch, and whenever an answer does not
 // continue the log, both find the last epoch that they share, and what the follower has beyond is cut (follow.go), outside the turn. One whose log ends

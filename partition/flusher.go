@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/partition/flushing"
+	"github.com/troupe-broker/troupe/partition/internal/tail"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -51,14 +53,36 @@ type flusher struct {
 	fs      env.FS
 	clock   env.Clock
 	host    actors.PID
-	observe func(Flush) // may be nil; called in the actor's turn
+	observe func(Flush)      // may be nil; called in the actor's turn
+	onTails func(TailReport) // likewise
 
-	plan          flushing.Plan[*flush]
-	journal       *storage.Journal // nil until it takes frames
-	writing       bool             // a frame
-	resting       bool             // until frameDue
-	writingBehind bool
-	quiescing     []*quiesce
+	plan      flushing.Plan[*flush]
+	journal   *storage.Journal // nil until it takes frames
+	writing   bool             // a frame
+	resting   bool             // until frameDue
+	quiescing []*quiesce
+	indexing  map[string]bool // the IDs of the actors whose storage.IndexTask is waiting or running
+
+	threads actors.Threads
+	writer  tailWriter
+	mode    modeChooser
+}
+
+// flusherThreads has room for all that a flusher starts at once, so that a frame never waits for a thread.
+const flusherThreads = 2*flushing.SyncsBeside + urgentThreads + backgroundThreads + 4
+
+func newFlusher(host actors.PID, threads actors.Threads, c *HostConfig, d *logDir, memory *tail.Account) *flusher {
+	mode, scale := cmp.Or(c.IOMode, IOAuto), max(c.SizeScale, 1)
+	tails := storage.NewTails(storage.TailsConfig{
+		FS: d.fs, Clock: c.Clock, Account: memory, Adaptive: mode == IOAuto, Scale: scale,
+	})
+	return &flusher{
+		dir: d.name, fs: d.fs, clock: c.Clock, host: host, observe: c.OnFlush, threads: threads,
+		plan:     flushing.Plan[*flush]{Interval: c.JournalInterval, Scale: scale},
+		indexing: map[string]bool{}, onTails: c.OnTails,
+		writer: tailWriter{tails: tails, account: memory, threads: threads, scheduled: map[*storage.Tail]bool{}},
+		mode:   modeChooser{dir: d.name, setting: mode, scale: scale, tails: tails},
+	}
 }
 
 // quiesce asks to be told, by quiesced, when no flush of an actor that has ended is waiting or running any more.
@@ -85,9 +109,6 @@ type keepJournal struct{ control }
 // spoiled is the result of noting that the directory is not intact.
 type spoiled struct{ err error }
 
-// wroteBehind is the result of writeBehind.
-type wroteBehind struct{}
-
 // frameDue is the timer for a frame that log.journal.interval.ms holds back.
 type frameDue struct{}
 
@@ -108,28 +129,45 @@ type (
 func (f *flusher) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *flush:
-		f.plan.Add(m)
+		f.add(ctx, m)
+	case *writeTail:
+		f.writer.write(ctx, m)
+	case *awaitMemory:
+		f.writer.block(ctx, m)
 	case *workEnded:
 		f.ended(ctx, m)
 		f.tellQuiesced(ctx)
-	case wroteBehind:
-		f.writingBehind = false
+		f.writer.unblock(ctx)
+	case *jobsDone:
+		m.finish(ctx)
+		f.tellQuiesced(ctx)
+		f.writer.unblock(ctx)
+	case sweepDue:
+		f.writer.sweep(ctx)
+		f.mode.check(ctx)
+		f.reportTails()
+	case actors.Started:
+		ctx.OffloadTo(f.threads, func() any { return probeDirect(f.fs) })
+	case directProbed:
+		f.mode.begin(ctx, m)
+		f.reportTails()
 	case frameDue:
 		f.resting = false
 	case *beginJournal:
-		ctx.Offload(func() any { return &begunJournal{m.journal, m.journal.Begin(), smallDisk(f.fs)} })
+		ctx.OffloadTo(f.threads, func() any { return &begunJournal{m.journal, m.journal.Begin(), smallDisk(f.fs)} })
 	case *begunJournal:
 		f.begunJournal(ctx, m)
 	case keepJournal:
 		f.plan.Keep()
-		ctx.Offload(func() any { return spoiled{storage.ForgetBoot(f.fs)} })
+		ctx.OffloadTo(f.threads, func() any { return spoiled{storage.ForgetBoot(f.fs)} })
 	case spoiled:
 		if m.err != nil {
 			ctx.Logger().Warn("cannot remove boot-checkpoint to record data loss in a log", "dir", f.dir, "error", m.err)
 		}
 	case actors.Stopping:
 		if f.journal != nil && !f.writing {
-			f.journal.Close()
+			journal := f.journal
+			ctx.OffloadTo(f.threads, func() any { journal.Close(); return nil })
 		}
 	case *quiesce:
 		f.quiescing = append(f.quiescing, m)
@@ -137,9 +175,27 @@ func (f *flusher) Receive(ctx *actors.Context, msg any) {
 	}
 }
 
+// add takes a task. One for indexes needs no sync, and so is not part of the plan.
+func (f *flusher) add(ctx *actors.Context, m *flush) {
+	f.writer.planSweep(ctx)
+	if !m.task.IsIndex() {
+		f.plan.Add(m)
+		return
+	}
+	f.indexing[m.from.ID()] = true
+	result := &flushed{task: m.task}
+	f.writer.urgent.waiting = append(f.writer.urgent.waiting, job{
+		run: func() { result.err = m.task.Run() },
+		done: func(ctx *actors.Context) {
+			delete(f.indexing, m.from.ID())
+			ctx.Send(m.from, result)
+		},
+	})
+}
+
 func (f *flusher) tellQuiesced(ctx *actors.Context) {
 	f.quiescing = slices.DeleteFunc(f.quiescing, func(q *quiesce) bool {
-		if f.plan.Has(func(m *flush) bool { return m.from.Equal(q.from) }) {
+		if f.indexing[q.from.ID()] || f.plan.Has(func(m *flush) bool { return m.from.Equal(q.from) }) {
 			return false
 		}
 		ctx.Send(q.replyTo, &quiesced{p: q.p})
@@ -166,13 +222,15 @@ func (f *flusher) begunJournal(ctx *actors.Context, m *begunJournal) {
 // EndTurn begins what the turn collected.
 func (f *flusher) EndTurn(ctx *actors.Context) {
 	f.plan.Next(ctx.Mono(), func(w flushing.Work[*flush]) {
-		do, clock := f.work(w), f.clock
-		ctx.Offload(func() any {
+		do, clock, tails := f.work(w), f.clock, f.writer.tails
+		ctx.OffloadTo(f.threads, func() any {
+			tails.MeasureSpace()
 			began := clock.Mono()
 			err := do()
 			return &workEnded{w, clock.Mono() - began, err}
 		})
 	})
+	f.writer.endTurn(ctx)
 	if at, held := f.plan.HeldUntil(); held && !f.resting {
 		f.resting = true
 		ctx.After(at-ctx.Mono(), frameDue{})
@@ -192,6 +250,9 @@ func (f *flusher) work(w flushing.Work[*flush]) func() error {
 		tasks := tasksOf(w.Logs)
 		return func() error { return storage.RunTogether(f.fs, tasks) }
 	}
+	for _, t := range slices.Backward(f.journal.DrainTails()) {
+		f.writer.schedule(t, t.Spill)
+	}
 	return f.journal.Drain()
 }
 
@@ -209,7 +270,12 @@ func (f *flusher) ended(ctx *actors.Context, m *workEnded) {
 	if m.Way == flushing.Frame {
 		f.writing = false
 		f.journal.Written(m.err)
-		f.writeBehind(ctx, m.Logs)
+		for _, l := range m.Logs {
+			f.writer.spillIfLarge(l.task.Tail())
+		}
+	}
+	if m.Way == flushing.Sync && how == flushing.Done {
+		f.mode.committed(ctx, m.took, m.Logs[0].JournalBytes())
 	}
 	lost := how == flushing.Failed && m.Way != flushing.Frame
 	if f.observe != nil && (m.Way != flushing.Drain || lost) && how != flushing.Unsupported {
@@ -228,17 +294,6 @@ func (f *flusher) ended(ctx *actors.Context, m *workEnded) {
 		ctx.Logger().Error("flush failed; taking the affected logs offline", slog.String("dir", f.dir), slog.Int("logs", len(m.Logs)), slog.Any("error", m.err))
 	}
 	f.plan.Ended(ctx.Mono(), m.Work, m.took, how, func(l *flush) { ctx.Send(l.from, &flushed{task: l.task, err: err}) })
-}
-
-// writeBehind starts the writeback of segments that a frame has taken records of, unless one is running.
-func (f *flusher) writeBehind(ctx *actors.Context, framed []*flush) {
-	if f.writingBehind {
-		return
-	}
-	if work := storage.WriteBehind(tasksOf(framed)); work != nil {
-		f.writingBehind = true
-		ctx.Offload(func() any { work(); return wroteBehind{} })
-	}
 }
 
 func outcome(err error) flushing.Outcome {

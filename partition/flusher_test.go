@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/flushing"
+	"github.com/troupe-broker/troupe/partition/internal/tail"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -34,7 +35,9 @@ func newBasin(t *testing.T) *basin {
 	b := &basin{t: t, faults: &faults{}}
 	b.fs = faultFS{fsys, b.faults}
 	b.files = storage.NewFiles(b.fs, 0)
-	b.flusher = &flusher{dir: "data", fs: b.fs, clock: osenv.New().Clock, observe: func(f Flush) { b.seen = append(b.seen, f) }}
+	config := &HostConfig{Clock: osenv.New().Clock, OnFlush: func(f Flush) { b.seen = append(b.seen, f) }}
+	memory := tail.NewPool(DefaultTailBytes, nil).Account(1)
+	b.flusher = newFlusher(actors.PID{}, actors.Threads{}, config, &logDir{name: "data", fs: b.fs}, memory)
 	b.Harness = actortest.New(t, b.flusher)
 	return b
 }

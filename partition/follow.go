@@ -107,6 +107,7 @@ func (a *replicaActor) take(p *protocol.HostedPartition) {
 		view.SetShortage(a.handle, view.NoShortage)
 	}
 	a.possibleLossEpoch = p.PossibleLossEpoch
+	a.machine.Written(a.log.WrittenOffset())
 	out := a.out
 	if out == nil {
 		out = new(replica.Out) // nobody waits for an answer yet
@@ -360,7 +361,7 @@ func (a *replicaActor) cut(ctx *actors.Context, c *cut) {
 
 func (a *replicaActor) startCut(ctx *actors.Context) {
 	c, log, logger := a.cutting, a.log, ctx.Logger()
-	ctx.Offload(func() any {
+	ctx.OffloadTo(a.threads, func() any {
 		if c.err = c.setAside(log); c.err != nil {
 			return c
 		}
@@ -451,7 +452,7 @@ func (a *replicaActor) holds(msg any) bool {
 	}
 	switch msg.(type) {
 	case *lead, *flushed, *startSaved, wake, housekeep, *cleaner.BeginRound, *cleaner.ReplaceSegments,
-		closeLog, dropLog, failLog, *startCommitted, localRetentionDue:
+		closeLog, dropLog, failLog, *startCommitted, localRetentionDue, *writeTail, ageRead, *timestampSearch:
 		a.held = append(a.held, msg)
 		return true
 	case *replication.Pulled, uploader.RemoteChanged, uploader.FlushWanted:
@@ -466,9 +467,9 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 		return
 	}
 	if a.machine.Agrees() {
-		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.EndOffset(), Flushed: a.log.FlushedOffset(), LogStart: a.startOffset()}
+		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.WrittenOffset(), Flushed: a.log.FlushedOffset(), LogStart: a.startOffset()}
 		if mutation.Is(mutation.FollowerUnflushed) {
-			at.Flushed = at.End
+			at.End, at.Flushed = a.log.EndOffset(), a.log.EndOffset()
 		}
 		settled, news := at.End, at
 		if a.config.Durability == protocol.DurabilityDisk { // records count when they are flushed, which is under way

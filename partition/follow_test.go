@@ -28,7 +28,7 @@ func TestFollowerTellsWhatIsFlushed(t *testing.T) {
 	effects := s.turn(&replication.Pulled{
 		PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: b},
 	})
-	if at := actortest.Take[*replication.Progress](t, effects).At; at.End != 3 || at.Flushed != 0 {
+	if at := actortest.Take[*replication.Progress](t, effects).At; at.End != 0 || at.Flushed != 0 {
 		t.Errorf("before the flush has ended: %+v", at)
 	}
 	if at := actortest.Take[*replication.Progress](t, s.flush(effects)).At; at.End != 3 || at.Flushed != 3 {
@@ -266,7 +266,7 @@ func TestAFollowerThatTakesNothingHoldsUpNoOthers(t *testing.T) {
 	l := leadOf(tp0, config)
 	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
 	pass(actortest.Messages(s.turn(&lead{HostedPartition: l, config: &config}))...)
-	s.faults.fail(&s.faults.write, errDiskFull)
+	s.fillDisk()
 	large := batchOf(producing{value: strings.Repeat("v", window.BehindBytesMax)})
 	large.SetLeaderEpoch(4)
 	for from := range int64(2 * window.UnsettledBytesMax / window.BehindBytesMax) {

@@ -202,6 +202,7 @@ func (h *Host) copyOn(ctx *actors.Context, m *move) {
 				e.Extended, err = m.copy.Extend(view, piece)
 				return err
 			}
+			m.to.place.tails.MeasureSpace()
 			e.err = m.to.place.intake.admit(now, min(piece, rest), rest, extend)
 			return e
 		})

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/tail"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -37,6 +39,13 @@ type HostConfig struct {
 	JournalSize int64
 	// JournalInterval is log.journal.interval.ms; a negative one adapts to the load.
 	JournalInterval time.Duration
+	// IOMode is log.io.mode; empty means IOAuto.
+	IOMode IOMode
+	// TailBytes is log.tail.memory.bytes, the memory of all logs' tails; 0 means DefaultTailBytes.
+	TailBytes int64
+	// SizeScale divides the size thresholds of the write path, so that the simulator's small loads reach them. It is 0
+	// in a broker.
+	SizeScale int64
 	// CheckpointEvery is the time between checkpoints of what changed; 0 means one minute. A start scans what came after the last.
 	CheckpointEvery time.Duration
 	// OpenFiles bounds the open segment files of one log directory; 0 means storage.DefaultOpenFiles.
@@ -80,8 +89,9 @@ type HostConfig struct {
 	OnDamage func(repaired bool)
 	// OnInSync hears that the in-sync set of a partition that is led here has more members than before, or fewer.
 	OnInSync func(more bool)
-	// OnFlush, OnOffline, OnRecovered and OnCleaned observe; each may be nil, is called in an actor's turn and must not block.
+	// OnFlush, OnTails, OnOffline, OnRecovered and OnCleaned observe; each may be nil, is called in an actor's turn and must not block.
 	OnFlush     func(Flush)
+	OnTails     func(TailReport)
 	OnOffline   func(protocol.TopicPartition, protocol.Fault)
 	OnRecovered func(protocol.TopicPartition, storage.Recovered)
 	OnCleaned   func(Cleaned)
@@ -105,6 +115,9 @@ type HostConfig struct {
 	Remote *RemoteStorage
 }
 
+// DefaultTailBytes is the default of log.tail.memory.bytes.
+const DefaultTailBytes = 256 << 20
+
 // Dir is one log directory. Name is for people, ID its directory.id.
 type Dir struct {
 	Name, ID string
@@ -115,6 +128,8 @@ const (
 	// openChunk is how many logs one offloaded job opens, createChunk how many it creates, with one sync for all of them.
 	openChunk   = 128
 	createChunk = 2048
+	// directoryThreads bounds place.threads.
+	directoryThreads = 64
 )
 
 // hostState is where a partition stands.
@@ -344,15 +359,17 @@ func (h *Host) publishFresh() {
 }
 
 func (h *Host) start(ctx *actors.Context) {
+	memory := tail.NewPool(cmp.Or(h.config.TailBytes, DefaultTailBytes)/max(h.config.SizeScale, 1), h.hugePages())
 	for i, d := range h.dirs {
-		config := &flusher{dir: d.name, fs: d.fs, clock: h.config.Clock, host: ctx.Self(), observe: h.config.OnFlush}
-		config.plan.Interval = h.config.JournalInterval
+		config := newFlusher(ctx.Self(), ctx.NewThreads(flusherThreads), &h.config, d, memory.Account(len(h.dirs)))
+		tails := config.writer.tails
 		pid := ctx.Spawn(actors.Spec{Name: "flusher-" + strconv.Itoa(i), New: func() actors.Actor { return config }})
 		d.place = &place{
 			dir: d.name, fs: d.fs, files: storage.NewFiles(d.fs, h.config.OpenFiles), host: ctx.Self(), flusher: pid, node: h.config.Node,
 			producerExpiry: h.config.ProducerExpiry, inTouch: h.config.InTouch, replication: h.config.Replication, system: ctx.System(), onDamage: h.config.OnDamage,
 			level3: h.config.Level3, remoteStorage: h.config.Remote,
-			intake: &intake{fs: d.fs, percent: h.config.DiskPercent},
+			intake: &intake{tails: tails, percent: h.config.DiskPercent},
+			tails:  tails, threads: ctx.NewThreads(directoryThreads),
 			coordinators: verification.Coordinators{
 				Find: h.config.Coordinator, Verify: h.config.VerifyTransactions,
 				Backoff: h.config.AddPartitionsBackoff, BackoffMax: h.config.AddPartitionsBackoffMax,
@@ -381,7 +398,7 @@ func (h *Host) scanAll(ctx *actors.Context) {
 
 func (h *Host) scan(ctx *actors.Context, d *logDir) {
 	logger := ctx.Logger()
-	ctx.Offload(func() any {
+	ctx.OffloadTo(d.place.threads, func() any {
 		s := scan(d, logger)
 		if s.err == nil && h.config.Reach != nil {
 			_ = storage.PrepareSetAside(d.fs) // tried again when the folder is needed

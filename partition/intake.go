@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/space"
+	"github.com/troupe-broker/troupe/partition/storage"
 )
 
 // intakeMemory is the pause between copies after which a directory forgets how much they have added.
@@ -23,21 +24,15 @@ var errNoRoom = errors.New("not enough free space for the move")
 
 // DiskSpace measures the file system of a log directory. It leaves out reserved blocks, so that usage agrees with df.
 func DiskSpace(fs env.FS) (space.Disk, error) {
-	free, total, err := fs.Space()
-	if err != nil {
-		return space.Disk{}, err
-	}
-	if fs, ok := fs.(interface{ Reserved() int64 }); ok {
-		total = max(total-fs.Reserved(), free)
-	}
-	return space.Disk{Capacity: total, Free: free}, nil
+	free, capacity, err := storage.DiskSpace(fs)
+	return space.Disk{Capacity: capacity, Free: free}, err
 }
 
 // intake admits the bytes that moves copy into one log directory. Plans rest on sizes that may be stale, and
 // partitions grow while they are copied, so this check has the last word. It is safe on any thread.
 type intake struct {
-	fs      env.FS
-	percent func() int // HostConfig.DiskPercent
+	tails   *storage.Tails // knows the free space
+	percent func() int     // HostConfig.DiskPercent
 
 	writing atomic.Int64 // admitted, and perhaps not yet reflected in the free space
 	added   atomic.Int64 // admitted since the last pause of intakeMemory
@@ -60,16 +55,15 @@ func (i *intake) admit(now time.Duration, piece, needed int64, write func() erro
 	}
 	others := i.writing.Add(piece) - piece
 	defer i.writing.Add(-piece)
-	disk, err := DiskSpace(i.fs)
-	if err != nil {
-		return fmt.Errorf("%w: %w", errNoRoom, err)
-	}
+	var disk space.Disk
+	disk.Free, disk.Capacity = i.tails.Space()
 	if disk.Capacity > 0 && others+needed > disk.Room(i.limit(), i.added.Load()) {
 		i.refused.Store(true)
 		return fmt.Errorf("%w: %d more bytes would take the disk to %d%% or more; %d of %d bytes are free",
 			errNoRoom, needed, i.limit(), disk.Free, disk.Capacity)
 	}
-	if err = write(); err == nil {
+	err := write()
+	if err == nil {
 		i.added.Add(piece)
 	}
 	return err

@@ -53,10 +53,15 @@ type keeper struct {
 	reporting   bool // housekeep is answered when the flush that runs has ended
 	fullISR     bool // the controller's last decision has every replica in the ISR
 
-	flushing  bool          // a flush is with the flusher
-	unflushed int64         // bytes appended since the last flush was asked for
-	behind    int64         // records appended since then
-	flushAt   time.Duration // monotonic: a flush is due, under durability=os or after a full disk; 0 for none
+	flushing    bool          // a flush is with the flusher
+	flushWanted bool          // flush was called while one was
+	unflushed   int64         // bytes appended since the last flush was asked for
+	behind      int64         // records appended since then
+	flushAt     time.Duration // monotonic: a flush is due, under durability=os or after a full disk; 0 for none
+
+	writing    bool          // a writeTail is with the flusher
+	writeAt    time.Duration // monotonic: a refused one is repeated; 0 for none
+	readingAge bool          // retention waits for ageRead
 
 	snapshotBytes int64 // appended since the last producer snapshot: what a start has to replay
 	snapshotAt    int64 // offset of the newest producer snapshot on the disk; -1 if there is none
@@ -69,6 +74,8 @@ type place struct {
 	dir           string
 	fs            env.FS
 	files         *storage.Files
+	tails         *storage.Tails
+	threads       actors.Threads // for all blocking work on the directory but the flusher's
 	host, flusher actors.PID
 	node          protocol.NodeID
 	coordinators  verification.Coordinators
@@ -94,7 +101,7 @@ const (
 	closed         // clean stop: the log is being closed, outside the actor
 )
 
-// append puts the batches of a turn into the log by one system call, and the transactions they abort into its index. A refusal (isRefusal)
+// append puts the batches of a turn into the tail of the log, and the transactions they abort into its index. A refusal (isRefusal)
 // leaves the log as it was if it still ends where out begins. A failure of the index, even for want of space, ends the log: its readers
 // would see aborted records.
 func (k *keeper) append(ctx *actors.Context, out *replica.Out) error {
@@ -152,12 +159,16 @@ func (k *keeper) commit(ctx *actors.Context) bool {
 	ctx.Send(k.flusher, &flush{task: task, from: ctx.Self()})
 	if k.log.Maintain() {
 		k.flush(ctx)
+	} else if task := k.log.IndexTask(); task != nil {
+		k.flushing, k.flushWanted = true, false
+		ctx.Send(k.flusher, &flush{task: task, from: ctx.Self()})
 	}
 	return true
 }
 
 // flush hands the log to the flusher, if there is anything to make durable and no flush is running.
 func (k *keeper) flush(ctx *actors.Context) {
+	k.flushWanted = k.flushing
 	if !k.flushing {
 		k.handOver(ctx, k.log.FlushTask())
 	}
@@ -182,7 +193,7 @@ func (k *keeper) handOver(ctx *actors.Context, task *storage.FlushTask) {
 // flushEnded takes the result of a flush. The log itself re-validates it against its truncation counter. With a full disk nothing is
 // flushed, and it is tried again.
 func (k *keeper) flushEnded(ctx *actors.Context, m *flushed) (done bool, err error) {
-	removed := m.task.Removed()
+	removed, trimmed := m.task.Removed(), m.task.IsTrim()
 	err = k.log.Flushed(m.task, m.err)
 	k.noteWrite(ctx, true, err)
 	switch {
@@ -196,6 +207,9 @@ func (k *keeper) flushEnded(ctx *actors.Context, m *flushed) (done bool, err err
 	default:
 		ctx.Logger().Warn("flush postponed: the disk is full", slog.String("partition", k.handle.Partition.String()), slog.Any("error", err))
 		k.flushAt = ctx.Mono() + flushRetry
+		if !trimmed && k.log.Tail().Err() != nil {
+			k.goOnRemoving(ctx)
+		}
 	}
 	return false, nil
 }
@@ -204,7 +218,7 @@ func (k *keeper) flushEnded(ctx *actors.Context, m *flushed) (done bool, err err
 func (k *keeper) goOnRemoving(ctx *actors.Context) {
 	switch {
 	case k.ending != serving || !k.log.Removing():
-	case k.config.Durability == protocol.DurabilityOS:
+	case k.config.Durability == protocol.DurabilityOS, k.log.Tail().Err() != nil: // a flush needs the space first
 		k.trim(ctx)
 	default:
 		k.flush(ctx)
@@ -238,9 +252,6 @@ func (k *keeper) housekeep(ctx *actors.Context, m housekeep, hw int64) error {
 		if err := k.retain(ctx, hw); err != nil {
 			return err
 		}
-		if err := k.log.Unreserve(); err != nil {
-			return err
-		}
 		if k.config.Durability == protocol.DurabilityOS {
 			k.trim(ctx)
 		}
@@ -263,7 +274,7 @@ func (k *keeper) housekeep(ctx *actors.Context, m housekeep, hw int64) error {
 func (k *keeper) name(ctx *actors.Context) {
 	if k.unnamed {
 		write := k.naming(ctx)
-		ctx.Offload(func() any { write(); return nil })
+		ctx.OffloadTo(k.threads, func() any { write(); return nil })
 	}
 }
 
@@ -283,7 +294,7 @@ func (k *keeper) naming(ctx *actors.Context) func() {
 func (k *keeper) report(ctx *actors.Context) {
 	k.reporting = false
 	if save := k.txnIndexCheckpoint(k.log, ctx.Logger()); save != nil {
-		ctx.Offload(func() any { save(); return nil })
+		ctx.OffloadTo(k.threads, func() any { save(); return nil })
 	}
 	p := k.position(ctx)
 	ctx.Send(k.host, &p)

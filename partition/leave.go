@@ -156,7 +156,7 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 	}
 	marker := storage.CleanShutdown{BrokerEpoch: int64(h.leaving.by.BrokerEpoch), DirectoryID: d.id}
 	prove, incarnation := d.place.atLevel3() && h.config.Reach != nil, h.config.Incarnation
-	ctx.Offload(func() any {
+	ctx.OffloadTo(d.place.threads, func() any {
 		err := unread // then the checkpoints stay as they are: what they hold may be all there is
 		if err == nil {
 			err = finishDir(fsys, starts, watermarks, positions)

@@ -290,7 +290,7 @@ func (h *Host) startOpening(ctx *actors.Context, d *logDir) {
 				tp: p.tp, lead: p.lead, config: p.config, create: p.create, newer: p.create && h.mayHide(d, p.tp),
 				clean: d.clean && p.incarnation == 0 || p.closedClean, checkpoint: p.known, start: p.start, hw: p.committed(), journal: p.journal, lowered: p.lowered,
 				incarnation: p.incarnation + 1, doubt: p.doubt(), checkpointedEpoch: p.checkpointedEpoch,
-				remedy: p.remedy, previous: p.previous, keepTail: h.canPatch(p) && !p.remedy.tornTail,
+				remedy: p.remedy, previous: p.previous, keepTail: h.canPatch(p) && !p.remedy.tornTail, former: p.log,
 			})
 			p.remedy.patch = nil // installed once, also if the log must be opened again
 		}
@@ -302,7 +302,7 @@ func (h *Host) startOpening(ctx *actors.Context, d *logDir) {
 		}
 		d.opening++
 		logger := ctx.Logger()
-		ctx.Offload(func() any { return &openedLogs{d, openAll(d.place, logger, jobs)} })
+		ctx.OffloadTo(d.place.threads, func() any { return &openedLogs{d, openAll(d.place, logger, jobs)} })
 	}
 }
 
@@ -432,7 +432,7 @@ func (h *Host) startCondemning(ctx *actors.Context, d *logDir) {
 	out := &condemnedLogs{dir: d, logs: d.doomed}
 	d.doomed, d.condemns = nil, true
 	logs := logsOf(out.logs)
-	ctx.Offload(func() any {
+	ctx.OffloadTo(d.place.threads, func() any {
 		for i, p := range out.logs {
 			if logs[i] != nil {
 				_ = logs[i].Condemn()
@@ -471,7 +471,7 @@ func (h *Host) startDeleting(ctx *actors.Context, d *logDir) {
 			jobs = append(jobs, p.disposal(ctx.Logger()))
 		}
 		d.deleting++
-		ctx.Offload(func() any {
+		ctx.OffloadTo(d.place.threads, func() any {
 			for i, job := range jobs {
 				out.errs[i] = job()
 			}

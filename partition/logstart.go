@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/invariant"
@@ -11,6 +12,9 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/removal"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
+
+// ageRetry is how long retention pauses after it could not read the age of a segment.
+const ageRetry = 10 * time.Second
 
 // startMove is one move of the log start that is on its way: for a DeleteRecords, or for retention. The host writes it to the checkpoint
 // first: a log start that was shown must not come back after a crash, and a crash in between loses only records that were to go.
@@ -22,13 +26,20 @@ type startMove struct {
 
 // retain begins the move of the log start that retention wants, if any, below the high watermark hw.
 func (k *keeper) retain(ctx *actors.Context, hw int64) error {
+	if k.readingAge {
+		return nil
+	}
 	for _, s := range k.starts {
 		if s.retention {
 			return nil // one at a time
 		}
 	}
 	start, some, err := k.expired(ctx, hw)
+	var unknown *storage.AgeUnknown
 	switch {
+	case errors.As(err, &unknown):
+		k.readingAge = true
+		ctx.OffloadTo(k.threads, func() any { return ageRead{unknown.Read()} })
 	case err == nil && some:
 		k.queueStart(startMove{before: max(start, k.log.StartOffset()), retention: true})
 	case err == nil, isRefusal(err): // with a full disk the active segment is rolled another time
@@ -38,6 +49,23 @@ func (k *keeper) retain(ctx *actors.Context, hw int64) error {
 		ctx.Logger().Error("retention failed", slog.String("partition", k.handle.Partition.String()), slog.Any("error", err))
 	}
 	return nil
+}
+
+// ageRead is the result of reading the age of a segment for retention.
+type ageRead struct{ err error }
+
+func (a *replicaActor) ageRead(ctx *actors.Context, m ageRead) {
+	a.write(ctx)
+	a.readingAge = false
+	switch {
+	case a.ending != serving:
+	case m.err != nil:
+		ctx.Logger().Error("retention failed", "partition", a.handle.Partition.String(), "error", m.err)
+		a.readingAge = true // or the end of this turn could begin the same read
+		ctx.After(ageRetry, ageRead{})
+	default:
+		a.fail(ctx, a.retain(ctx, a.retainable()))
+	}
 }
 
 // expired returns the log start that retention wants, and whether that removes anything.

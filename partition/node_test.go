@@ -256,6 +256,7 @@ func TestFullDiskIsAnAnswer(t *testing.T) {
 			h := w.led(tp0, config())
 			w.appended(h, producing{pid: 1}, 0)
 			w.faults.fail(&w.faults.write, errDiskFull)
+			time.Sleep(250 * time.Millisecond) // outdates the last measurement; TestSuddenlyFullDisk has the other case
 			for range 3 {
 				if out := w.produce(h, producing{pid: 1, sequence: 1}); out.Code != protocol.KafkaStorageError || out.BaseOffset != -1 {
 					t.Fatalf("with a full disk: %+v", out)
@@ -294,7 +295,10 @@ func TestBrokenDiskTakesTheLogOffline(t *testing.T) {
 			e := w.edge("reader")
 			w.system.Send(h.PID, &protocol.AwaitRecords{Head: protocol.Head{ReplyTo: e.pid, ID: 1}, Partition: tp0, Offset: 1, Deadline: w.env.Clock.Mono() + time.Hour})
 			breakIt(w.faults)
-			if out := w.produce(h, producing{}); out.Code != protocol.KafkaStorageError || out.BaseOffset != -1 {
+			acknowledged := int64(1)
+			if out := w.produce(h, producing{}); name == "write" && !out.Failed() {
+				acknowledged++ // only writes to segments fail, so the journal may have taken it
+			} else if out.Code != protocol.KafkaStorageError || out.BaseOffset != -1 {
 				t.Errorf("with a broken disk: %+v", out)
 			}
 			testkit.Until(t, "the reader to be told", func() bool { return e.len() == 1 })
@@ -320,7 +324,7 @@ func TestBrokenDiskTakesTheLogOffline(t *testing.T) {
 			}
 			w.start()
 			h = w.led(tp0, diskConfig())
-			testkit.Until(t, "recovery", func() bool { return h.View().HighWatermark > 0 })
+			testkit.Until(t, "recovery", func() bool { return h.View().HighWatermark >= acknowledged })
 			if got := read(t, h.View(), 0, false); got[0] != "v" {
 				t.Errorf("after the restart %v is read", got)
 			}

@@ -42,6 +42,9 @@ func readIntact(h *Handle, m *protocol.FetchIntact) *protocol.IntactFetched {
 		}
 	}
 	v := h.View()
+	if err == nil && m.Copy == 0 && v.Err == protocol.None {
+		err = v.Log.WriteTail()
+	}
 	if err == nil && m.Copy >= 0 && int(m.Copy) < len(dirs) {
 		out.Batches, err = storage.ReadIntact(view.OfHandle(h).FS, dirs[m.Copy], m.Offset, intactBytesMax)
 	}

@@ -40,6 +40,7 @@ type opening struct {
 	remedy
 	previous *storage.View // for storage.Options, as is keepTail
 	keepTail bool
+	former   *storage.Log // of the last incarnation; may be nil
 
 	checkpointedEpoch protocol.LeaderEpoch // see truncating
 }
@@ -159,6 +160,9 @@ func openOne(p *place, logger *slog.Logger, o *opening) (l openLog, err error) {
 		Damaged:  func(err error) { p.system.Send(p.host, &damaged{err, o.tp, o.incarnation}) },
 		Replicas: len(o.lead.Replicas), KeepTail: o.keepTail, Previous: o.previous,
 	}
+	if err := releaseFormer(o); err != nil {
+		return l, err
+	}
 	if o.missing != nil {
 		return l, o.missing
 	}
@@ -203,6 +207,7 @@ func newReplicaActor(p *place, o *opening, l *openLog) *replicaActor {
 	view.OfHandle(handle).Doubt.Store(o.doubt)
 	view.OfHandle(handle).TruncatedEpoch = truncationEpoch(o.lead)
 	view.OfHandle(handle).CheckCleaned.Store(view.OfHandle(handle).TruncatedEpoch > 0)
+	l.log.UseTail(p.tails, func(err error) { p.system.Send(handle.PID, failLog{err: err}) })
 	a := &replicaActor{
 		following: following{committed: o.hw, begunIn: protocol.NoLeaderEpoch, matchedEpoch: protocol.NoLeaderEpoch},
 		keeper:    keeper{place: p, handle: handle, config: o.config, log: l.log, producers: l.producers, snapshotBytes: l.replayed, snapshotAt: l.snapshotAt, unnamed: !l.recovered.Named},

@@ -55,6 +55,9 @@ func (p *hosted) disposal(logger *slog.Logger) func() error {
 	}
 	return func() error {
 		if log != nil {
+			if err := releaseToSetAside(log); err != nil {
+				return err
+			}
 			log.Detach()
 		}
 		return storage.SetAsideLog(options)

@@ -19,7 +19,8 @@ const (
 )
 
 // snapshot is the producer state as of offset. A snapshot must never know more than the log that a crash leaves: under durability=disk it
-// is written when the log is durable up to there; under durability=os at once, and a start that finds a shorter log removes it.
+// is written when the log is durable up to there; under durability=os once the page cache has the log,
+// and a start that finds a shorter log removes it.
 type snapshot struct {
 	offset  int64
 	data    []byte
@@ -40,9 +41,12 @@ func (k *keeper) saveSnapshot(ctx *actors.Context) {
 	if s == nil || s.writing || k.ending == failed || k.config.Durability == protocol.DurabilityDisk && k.log.FlushedOffset() < s.offset {
 		return
 	}
+	if k.log.WrittenOffset() < s.offset {
+		return
+	}
 	s.writing = true
 	log := k.log
-	ctx.Offload(func() any { return &snapshotSaved{writeSnapshot(log, s.offset, s.data)} })
+	ctx.OffloadTo(k.threads, func() any { return &snapshotSaved{writeSnapshot(log, s.offset, s.data)} })
 }
 
 // writeSnapshot writes one and removes the oldest. Outside the actor.
@@ -87,7 +91,7 @@ func (k *keeper) close(ctx *actors.Context) {
 		name = k.naming(ctx)
 	}
 	save := k.txnIndexCheckpoint(log, ctx.Logger())
-	ctx.Offload(func() any {
+	ctx.OffloadTo(k.threads, func() any {
 		name()
 		if save != nil {
 			save()

@@ -58,7 +58,7 @@ func (h *Host) reportStrays(ctx *actors.Context) {
 		}
 		logger.Warn("ignoring partition directories that are not in the cluster metadata", slog.String("dir", d.name),
 			slog.Int("directories", len(found)), slog.Any("first", first))
-		ctx.Offload(func() any { return examine(d.fs, d.name, found, logger) })
+		ctx.OffloadTo(d.place.threads, func() any { return examine(d.fs, d.name, found, logger) })
 	}
 }
 

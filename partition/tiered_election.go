@@ -4,7 +4,6 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/internal/remote/catalog"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
@@ -18,7 +17,7 @@ import (
 // electionState says what an elected replica waits for. yieldsToRemote derives it again from each decision of the
 // controller and each state of the catalog. An election passes the states that apply in this order:
 //
-//	awaitingImport -> awaitingCatalog -> awaitingEpoch -> catchingUpWithHead -> electionDecided
+//	awaitingImport -> awaitingCatalog -> awaitingEpoch -> awaitingTimestamps -> catchingUpWithHead -> electionDecided
 type electionState uint8
 
 const (
@@ -26,6 +25,7 @@ const (
 	awaitingImport                          // a restore has yet to create the head
 	awaitingCatalog                         // a read of the catalog has yet to end
 	awaitingEpoch                           // the controller must raise the leader epoch above the head's
+	awaitingTimestamps                      // the log is searched for records that retention keeps
 	catchingUpWithHead                      // the log must be truncated or restarted to continue the head
 )
 
@@ -41,6 +41,8 @@ type election struct {
 	electionState electionState
 	// Invariant: catchUp is set exactly in the state catchingUpWithHead.
 	catchUp *cut
+	// search is the last one for expiresBelow, or nil.
+	search *timestampSearch
 	// blindFrom is where the log ended when the replica first led without a head to compare it with, or nil.
 	blindFrom *int64
 }
@@ -107,6 +109,9 @@ func (a *replicaActor) yieldsToRemote(p *protocol.HostedPartition) bool {
 		return !leads
 	}
 	a.catchUp = a.planCatchUp(p, h, seen.Owned)
+	if a.electionState == awaitingTimestamps {
+		return !leads
+	}
 	if a.catchUp != nil {
 		a.electionState = catchingUpWithHead
 		return true
@@ -141,21 +146,6 @@ func (a *replicaActor) planCatchUp(p *protocol.HostedPartition, h *tiering.Head,
 		c.anew = true
 	}
 	return c
-}
-
-// expiresBelow reports whether the topic's retention gives up the local records that are below a head. Otherwise a
-// backup has brought back what the head's former owner has deleted. It may read the log.
-func (a *replicaActor) expiresBelow(h *tiering.Head) bool {
-	c, end := a.config, min(h.Start, a.log.EndOffset())
-	switch {
-	case end <= max(a.log.StartOffset(), a.heard), c.Delete && c.RetentionBytes >= 0 && h.Bytes() >= c.RetentionBytes:
-		return true
-	case !c.Delete || c.RetentionTime < 0:
-		return false
-	}
-	oldest := a.system.Clock().Now().Add(-c.RetentionTime).UnixMilli()
-	_, _, young, err := a.log.View().OffsetForTimestamp(record.Unpacking{}, oldest, end)
-	return !young && err == nil
 }
 
 // reconsider takes the last decision of the controller again, with what the catalog says now.

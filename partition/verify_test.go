@@ -107,7 +107,7 @@ func TestFirstBatchWaitsForItsCoordinator(t *testing.T) {
 		if r1.n.Load()+r2.n.Load()+r3.n.Load() != 0 {
 			t.Error("a held buffer was given back")
 		}
-		s.expectAnswers(s.answer(q), answered{3, 0, 1}, answered{1, 0, 1}, answered{2, 0, 3})
+		s.expectAnswers(s.answer(q), answered{1, 0, 1}, answered{2, 0, 3}, answered{3, 0, 1})
 		if r1.n.Load() != 1 || r2.n.Load() != 1 || r3.n.Load() != 1 {
 			t.Error("a buffer was not given back once")
 		}

@@ -29,6 +29,7 @@ type faults struct {
 	syncAlls, syncs      atomic.Int64
 	writes               atomic.Int64                  // appends
 	hold                 atomic.Pointer[chan struct{}] // Sync waits for it to be closed
+	holdWrite            atomic.Pointer[chan struct{}] // WritevAt for this
 	holdRemoval          atomic.Pointer[chan struct{}] // and RemoveAll for this
 }
 
@@ -84,6 +85,14 @@ func (f faultFS) ReadDir(name string) ([]env.Entry, error) {
 	return f.FS.ReadDir(name)
 }
 
+// Space has nothing free while writes fail with errDiskFull.
+func (f faultFS) Space() (available, total int64, err error) {
+	if errors.Is(failure(&f.write), errDiskFull) {
+		return 0, 1 << 40, nil
+	}
+	return 1 << 39, 1 << 40, nil
+}
+
 func (f faultFS) Mkdir(name string) error {
 	if err := failure(&f.mkdir); err != nil {
 		return err
@@ -114,6 +123,9 @@ func (f faultFS) SyncAll() error {
 
 func (f faultFile) WritevAt(bufs [][]byte, off int64) (int64, error) {
 	f.writes.Add(1)
+	if hold := f.holdWrite.Load(); hold != nil {
+		<-*hold
+	}
 	if err := failure(&f.write); err != nil {
 		// Half of the first buffer, as a disk that fills up does.
 		n, _ := f.File.WriteAt(bufs[0][:len(bufs[0])/2], off)

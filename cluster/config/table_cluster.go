@@ -112,6 +112,12 @@ var brokerClusterKeys = []Key{
 		Doc: "Reassignment throttle from a broker to each other broker, in bytes per second on top of producer traffic; not applied while the partition lacks in-sync replicas or leader.replication.throttled.rate applies (not in Kafka)."},
 	{Name: "leader.recovery.timeout.ms", Type: Int, Default: "5000", Valid: atLeast(0), Enforced: true,
 		Doc: "Milliseconds to wait for absent replicas before the logs of the others are compared to elect a leader."},
+	{Name: "log.io.mode", Type: String, Default: "auto", Valid: oneOf("auto", "direct", "buffered"), Enforced: true,
+		Doc: "Whether large writes to segments with durability=disk bypass the page cache, which saves CPU; " +
+			"auto uses the page cache where it is faster, and for partitions with a lagging consumer."},
+	{Name: "log.tail.memory.bytes", Type: Long, Default: "268435456", Valid: atLeast(4 << 20), Enforced: true,
+		Doc: "Memory for the newest records of all partitions, from which they are written and served; " +
+			"producers wait while it is full, and the default is at most an eighth of the memory limit."},
 	{Name: "log.journal.interval.ms", Type: Int, Default: "-1", Valid: between(-1, 1000), Enforced: true,
 		Doc: "Minimum milliseconds between two writes of the flush journal, which saves IOPS and CPU " +
 			"but delays acknowledgements; -1 chooses up to 4 ms while that costs little throughput, 0 never pauses."},

@@ -206,6 +206,9 @@ func (m *Member) Done(result any) {
 		m.snapshotted(r)
 	case *refilled:
 		m.refill = m.refill || !r.complete
+	case *released:
+		m.releasing, m.refill = false, m.refill || r.some
+		m.full = m.full && !r.some // before a partition takes the space
 	case *rewritten:
 		m.rewriting = false
 		m.rewrote(r)

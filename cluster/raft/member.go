@@ -130,6 +130,7 @@ type Member struct {
 	sent        []sentSnapshot // to members that are behind
 	complained  bool           // it was said that the disk is full
 	refill      bool           // the reserve is incomplete
+	releasing   bool           // a file of it is being deleted
 	failed      bool
 }
 

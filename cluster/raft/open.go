@@ -42,7 +42,9 @@ func Open(cfg Config, fx Effects) (*Member, Recovered, error) {
 		cfg.SnapshotBytes = bytesPerSnapshot
 	}
 	m := &Member{cfg: cfg, fx: fx, memory: raft.NewMemoryStorage(), heard: map[uint64]uint64{}}
-	m.releaseReserve()
+	if cfg.Reserve {
+		releaseReserve(cfg.FS, cfg.Dir)
+	}
 	recovered, err := m.recover()
 	if err == nil {
 		err = m.start()
@@ -93,6 +95,7 @@ func (m *Member) recover() (Recovered, error) {
 	if m.last, err = m.memory.LastIndex(); err != nil {
 		return out, err
 	}
+	m.log.UseTail(nil, nil)
 	m.recorded = state.Position.Offset
 	hard := m.hard
 	hard.commit = max(meta.GetIndex(), min(hard.commit, m.last)) // quorum-state is written before the log is synced

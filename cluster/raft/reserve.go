@@ -42,27 +42,30 @@ func fillReserve(files env.FS, dir string) bool {
 	return true
 }
 
-// releaseReserve deletes one file of the reserve if the disk is full.
-func (m *Member) releaseReserve() {
-	if !m.cfg.Reserve {
-		return
-	}
-	if free, _, err := m.cfg.FS.Space(); err != nil || free >= reserveFileBytes/2 {
-		return
+// released is the result of releaseReserve off the turn.
+type released struct{ some bool }
+
+// releaseReserve deletes one file of the reserve if the disk is full, and reports whether it did. Blocks.
+func releaseReserve(files env.FS, dir string) bool {
+	if free, _, err := files.Space(); err != nil || free >= reserveFileBytes/2 {
+		return false
 	}
 	for i := range reserveFiles {
-		if m.cfg.FS.Remove(reserveName(m.cfg.Dir, i)) == nil {
-			m.refill = true
-			return
+		if files.Remove(reserveName(dir, i)) == nil {
+			return true
 		}
 	}
+	return false
 }
 
 // manageSpace runs at every tick. A leader that cannot write applies nothing, so it hands over to a voter that can.
 func (m *Member) manageSpace() {
 	switch files, dir := m.cfg.FS, m.cfg.Dir; {
 	case m.complained:
-		m.releaseReserve()
+		if m.cfg.Reserve && !m.releasing {
+			m.releasing = true
+			m.fx.Offload(func() any { return &released{releaseReserve(files, dir)} })
+		}
 		m.Resign()
 	case m.refill && m.ticks%refillTicks == 0:
 		m.refill = false

@@ -64,9 +64,10 @@ type Config struct {
 	Cluster Cluster
 	// NewClusterID is the ID of the cluster if this node bootstraps one; empty: random.
 	NewClusterID string
-	// AdjustLog, JournalSize: see partition.HostConfig.
+	// AdjustLog, JournalSize, SizeScale: see partition.HostConfig.
 	AdjustLog   func(*protocol.LogConfig)
 	JournalSize int64
+	SizeScale   int64
 	// OnFailure hears of every panic of an actor, OnDeadLetter of every lost message. They may be nil and must not block.
 	OnFailure    func(actors.Failure)
 	OnDeadLetter func(to actors.PID, msg any)
@@ -351,7 +352,10 @@ func (n *Node) hostConfig() partition.HostConfig {
 	c := partition.HostConfig{
 		Node: n.settings.NodeID, Table: n.table, Clock: n.env.Clock, RecoveryThreads: func() int { return n.inForce().broker.RecoveryThreadsPerDir },
 		RetentionCheck: n.settings.RetentionCheckInterval, CheckpointEvery: n.settings.FlushCheckpointInterval,
-		ProducerExpiry:  func() time.Duration { return n.inForce().producerExpiry },
+		ProducerExpiry: func() time.Duration { return n.inForce().producerExpiry },
+		IOMode:         partition.IOMode(n.settings.String("log.io.mode")),
+		TailBytes:      n.settings.Int("log.tail.memory.bytes"), SizeScale: n.config.SizeScale,
+		OnTails:         n.metrics.Tails,
 		JournalInterval: n.settings.Duration("log.journal.interval.ms"),
 		OpenFiles:       n.descriptors.openFiles, AdjustLog: n.config.AdjustLog, JournalSize: n.config.JournalSize, Coordinator: n.groups.ReachTransaction,
 		VerifyTransactions:      func() bool { return n.images.Broker().Bool("transaction.partition.verification.enable") },

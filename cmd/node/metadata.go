@@ -133,17 +133,22 @@ func (n *Node) controllerFailed(err error) {
 	switch {
 	case errors.Is(err, cluster.ErrClusterID):
 		err = fmt.Errorf("%w: %w", ErrForeign, err)
-	case !errors.Is(err, raft.ErrLost) && !errors.Is(err, storage.ErrCorrupt):
-	case !n.canRejoin():
-		err = fmt.Errorf("%w: %w", ErrNoMetadata, err)
-	default:
-		outcome := storage.ReplaceFile(n.metadata.fs, cluster.MetadataDir, unusableName, nil)
-		if outcome == nil {
-			outcome = ErrRejoin
-		}
-		err = fmt.Errorf("%w: %w", outcome, err)
+	case errors.Is(err, raft.ErrLost), errors.Is(err, storage.ErrCorrupt):
+		n.writers.run(n.env.Offload, func() { n.fail(fmt.Errorf("%w: %w", n.markUnusable(), err)) })
+		return
 	}
 	n.fail(err)
+}
+
+// markUnusable lets the next start replace the metadata log, if the node can rejoin. It returns the outcome. Blocks.
+func (n *Node) markUnusable() error {
+	if !n.canRejoin() {
+		return ErrNoMetadata
+	}
+	if err := storage.ReplaceFile(n.metadata.fs, cluster.MetadataDir, unusableName, nil); err != nil {
+		return err
+	}
+	return ErrRejoin
 }
 
 // directoryPaths returns log.dirs and metadata.log.dir, and the position of the latter.

@@ -120,6 +120,9 @@ func (c *copies) acknowledged(number int, batch record.Batch) bool {
 	m := &protocol.Produce{Partition: c.at(number), LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: s.node.System().Clock().Mono() + time.Minute, Batch: slices.Clone(batch)}
 	s.node.System().Ask(s.node.Table().Get(c.at(number)).PID, m, 0, func(reply any, _ error) { answer, _ = reply.(*protocol.Produced) })
 	c.until("an answer", func() bool { return answer != nil })
+	if answer.Code == protocol.RequestTimedOut && strings.Contains(answer.Reason, "no space left") {
+		return false // the disk refused the batch after the log had accepted it
+	}
 	if answer.Failed() && answer.Code != protocol.NotLeaderOrFollower && answer.Code != protocol.KafkaStorageError {
 		c.t.Fatal(answer.Fault)
 	}
@@ -411,6 +414,7 @@ func TestAFullDiskHoldsNobodyUpOnceAnotherNodeIsBack(t *testing.T) {
 	cut(true)
 	c.until("that one is out of sync", func() bool { return inSync() == 2 })
 	full.Disk.Inject(&sim.Rule{Op: sim.OpWrite, Pattern: "logs/[^_]*/*.log", Effect: sim.ENOSPC})
+	full.Disk.Inject(&sim.Rule{Op: sim.OpWrite, Pattern: "logs/*journal*", Effect: sim.ENOSPC})
 	_, batch := c.next(0)
 	answered := false
 	m := &protocol.Produce{Partition: c.at(0), LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: leader.node.System().Clock().Mono() + time.Minute, Batch: batch}

@@ -96,6 +96,9 @@ type Plan[F Flush] struct {
 	frameAt    time.Duration // monotonic: the end of the current interval
 	frameBytes int64         // of the latest frame
 
+	// Scale makes each byte count so many times, so that the small loads of a simulation reach the thresholds.
+	Scale int64
+
 	// SmallOnly keeps flushes above 64 KiB out of the journal, so that they do not make its files grow.
 	SmallOnly bool
 	headroom  headroom
@@ -118,12 +121,15 @@ type Plan[F Flush] struct {
 // Use lets the plan use a journal from now on.
 func (p *Plan[F]) Use(j Journal) { p.journal = j }
 
+func (p *Plan[F]) size(f F) int64 { return f.JournalBytes() * max(p.Scale, 1) }
+
 // Add takes what waits from now on.
 func (p *Plan[F]) Add(f F) {
-	n := f.JournalBytes()
+	n := p.size(f)
 	if n > 0 && n <= p.headroom.add(n) && (n <= journalLogMax || !p.SmallOnly) && p.journal != nil {
 		p.small = append(p.small, f)
 	} else {
+		invariant.Sometimes("flushing: a commit is too large for the journal", n > 0 && p.journal != nil)
 		p.waiting = append(p.waiting, f)
 	}
 }
@@ -170,14 +176,14 @@ func (p *Plan[F]) nextFrame(now time.Duration, begin func(Work[F])) {
 		return
 	}
 	n, bytes := 0, int64(0)
-	for n < len(p.small) && bytes+p.small[n].JournalBytes() <= journalFrameMax {
-		bytes += p.small[n].JournalBytes()
+	for n < len(p.small) && bytes+p.size(p.small[n]) <= journalFrameMax {
+		bytes += p.size(p.small[n])
 		n++
 	}
 	if now < p.frameAt && n == len(p.small) {
 		return
 	}
-	if !p.journal.Fits(n, bytes) {
+	if !p.journal.Fits(n, bytes/max(p.Scale, 1)) {
 		p.waiting = append(p.waiting, p.small...)
 		clear(p.small)
 		p.small = p.small[:0]
@@ -211,11 +217,11 @@ func (p *Plan[F]) nextSyncs(begin func(Work[F]), pick func(F) bool) {
 func (p *Plan[F]) hasSlot(f F) bool {
 	taken, queued := 0, int64(0)
 	for _, r := range p.running {
-		if (r.JournalBytes() > 0) == (f.JournalBytes() > 0) {
-			taken, queued = taken+1, queued+min(r.JournalBytes(), syncStep)
+		if (p.size(r) > 0) == (p.size(f) > 0) {
+			taken, queued = taken+1, queued+min(p.size(r), syncStep)
 		}
 	}
-	return taken < SyncsBeside && (queued < queuedBytesMax || f.JournalBytes() <= journalLogMax)
+	return taken < SyncsBeside && (queued < queuedBytesMax || p.size(f) <= journalLogMax)
 }
 
 // Ended takes the end of a work that took so long, and calls each with every flush that has ended with it. What the journal did not take, and what a file
@@ -262,7 +268,7 @@ func (p *Plan[F]) Ended(now time.Duration, w Work[F], took time.Duration, how Ou
 }
 
 func (p *Plan[F]) finish(f F, each func(F)) {
-	p.headroom.pending -= f.JournalBytes()
+	p.headroom.pending -= p.size(f)
 	invariant.Check(p.headroom.pending >= 0, "more bytes were flushed than added")
 	each(f)
 }

@@ -39,6 +39,7 @@ type Leader struct {
 	self    int      // index in members
 	start   int64    // log end when the term began
 	hw      int64
+	written int64                // see Machine.Written
 	deleted int64                // below this clients may have been told that the records are gone; who begins before it joins nobody
 	next    protocol.LeaderEpoch // the latest that was heard of
 	parked  parked
@@ -59,10 +60,12 @@ type member struct {
 }
 
 // NewLeader begins a term. Followers are unknown until Followed; the high watermark is what the log knew.
-func NewLeader(t Term, log Log) *Leader {
+func NewLeader(t Term, log Log) *Leader { return newLeader(t, log, allWritten) }
+
+func newLeader(t Term, log Log, written int64) *Leader {
 	invariant.Check(log.Flushed <= log.End && log.HighWatermark <= log.End, "beginning epoch %d with end %d, flushed %d, high watermark %d",
 		t.Epoch, log.End, log.Flushed, log.HighWatermark)
-	l := &Leader{start: log.End, hw: log.HighWatermark}
+	l := &Leader{start: log.End, hw: log.HighWatermark, written: written}
 	l.setTerm(t)
 	l.members[l.self].end, l.members[l.self].flushed = log.End, log.Flushed
 	l.advance()

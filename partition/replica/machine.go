@@ -48,16 +48,17 @@ type Machine struct {
 	config    *protocol.LogConfig // shared with others
 	producers *producer.State     // as of the log's end and what is to be appended to it
 
-	role      Role
-	fault     protocol.Fault // why it does not lead; none while it does
-	leader    *Leader        // of the term it leads, or led last; nil: it followed last
-	follower  Follower
-	start     int64 // LogStartOffset
-	local     int64 // where the files of a tiered log begin, else 0
-	unstarted bool  // start is only a lower bound
-	shown     Bounds
-	contested bool // as shown
-	doubted   bool // one of awaits waits for protocol.UntilCertain
+	role       Role
+	fault      protocol.Fault // why it does not lead; none while it does
+	leader     *Leader        // of the term it leads, or led last; nil: it followed last
+	follower   Follower
+	start      int64 // LogStartOffset
+	local      int64 // where the files of a tiered log begin, else 0
+	unstarted  bool  // start is only a lower bound
+	writtenEnd int64 // see Written
+	shown      Bounds
+	contested  bool // as shown
+	doubted    bool // one of awaits waits for protocol.UntilCertain
 
 	awaits    Awaits
 	questions verification.Questions[*protocol.Produce]
@@ -67,7 +68,7 @@ type Machine struct {
 // NewMachine is a replica with a log that starts at an offset and with what is known of its producers. It has no role before Lead, which comes
 // first.
 func NewMachine(p Partition, start int64, producers *producer.State) *Machine {
-	return &Machine{partition: p, start: start, producers: producers}
+	return &Machine{partition: p, start: start, producers: producers, writtenEnd: allWritten}
 }
 
 // Lead takes a decision of the controller: that the replica leads from now on, or a change within the term. log is where the log stands; its
@@ -87,7 +88,7 @@ func (m *Machine) Lead(t Term, config *protocol.LogConfig, log Log, out *Out) {
 		m.refuseHeld(protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the leader epoch has changed"}, out)
 		m.leader.Resign(protocol.NotLeaderOrFollower, out.acknowledge)
 	}
-	m.role, m.fault, m.leader = Leading, protocol.Fault{}, NewLeader(t, log)
+	m.role, m.fault, m.leader = Leading, protocol.Fault{}, newLeader(t, log, m.writtenEnd)
 	m.leader.deleted, m.leader.inherited = m.start, len(t.Joining) > 0
 }
 

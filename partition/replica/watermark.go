@@ -44,6 +44,9 @@ func (l *Leader) position(m *member) int64 {
 	if l.term.Durability == protocol.DurabilityDisk && !mutation.Is(mutation.WatermarkBeforeFlush) {
 		return m.flushed
 	}
+	if m.node == l.term.Self && l.term.Durability != protocol.DurabilityDisk && !mutation.Is(mutation.AckBeforeWrite) {
+		return min(m.end, l.written)
+	}
 	return m.end
 }
 

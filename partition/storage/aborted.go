@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"sort"
 
-	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -72,17 +71,16 @@ func (s *segment) eachAborted(from int64, yield func(format.AbortedTxn) bool) (m
 		}
 		return true, nil
 	}
-	name := s.path(txnIndexSuffix)
-	f, err := s.file.files.fs.Open(name, false)
+	f, err := s.openAborted()
 	if err != nil {
-		return false, fmt.Errorf("opening %q: %w", name, err)
+		return false, err
 	}
-	defer f.Close()
+	defer f.close()
 	return s.walkAborted(f, from, yield)
 }
 
-func (s *segment) walkAborted(f env.File, from int64, yield func(format.AbortedTxn) bool) (more bool, err error) {
-	count := int(s.aborted.Load())
+func (s *segment) walkAborted(f *abortedIndex, from int64, yield func(format.AbortedTxn) bool) (more bool, err error) {
+	count := f.count
 	buf := make([]byte, abortedChunk*format.AbortedSize)
 	at, err := s.findAborted(f, count, from, buf)
 	if err != nil {
@@ -113,7 +111,7 @@ func (s *segment) walkAborted(f env.File, from int64, yield func(format.AbortedT
 }
 
 // findAborted is the first entry with a marker at or after from. It first looks at the last one, as most readers are behind that.
-func (s *segment) findAborted(f env.File, count int, from int64, buf []byte) (int, error) {
+func (s *segment) findAborted(f *abortedIndex, count int, from int64, buf []byte) (int, error) {
 	var failure error
 	marker := func(i int) int64 {
 		if failure != nil {

@@ -34,7 +34,8 @@ type recentBatch struct {
 func (r recentBatch) last() int64 { return r.base + int64(r.delta) }
 
 // Append writes batches to the end of the log with one system call per segment touched, usually one. Offsets and epochs are already
-// in the headers, and the CRCs were checked. The bytes may be reused when Append returns.
+// in the headers, and the CRCs were checked. The bytes may be reused when Append returns. After UseTail it only copies
+// them to memory.
 //
 // The first base offset is at least EndOffset and later ones follow; gaps are legal, they come from compaction on the leader.
 // ErrOutOfOrder otherwise. ErrRefused if the disk is full: the log is as before. Any other failure takes the log offline.
@@ -44,6 +45,9 @@ func (l *Log) Append(batches []record.Batch) error {
 	}
 	if err := l.checkOrder(batches); err != nil || len(batches) == 0 {
 		return err
+	}
+	if l.tail != nil {
+		return l.appendToTail(batches)
 	}
 	before := l.mark()
 	for len(batches) > 0 {
@@ -109,25 +113,30 @@ func (l *Log) aged(timestamp int64) bool {
 	return timestamp-first > limit
 }
 
-// firstTimestamp is the largest timestamp of the first batch in the active segment. Read once from the file after Open; a failure
-// to read it only delays the roll, and the next reader finds the damage.
+// firstTimestamp is the largest timestamp of the first batch in the active segment, or negative. It is read once from
+// the file after Open: by a WriteTask if the log has a tail.
 func (l *Log) firstTimestamp() int64 {
 	s := l.active
-	if s.firstTimestamp != format.UnknownTimestamp {
-		return s.firstTimestamp
+	if s.firstTimestamp == format.UnknownTimestamp && l.tail == nil {
+		s.firstTimestamp = s.readFirstTimestamp(s.size)
 	}
-	s.firstTimestamp = format.NoTimestamp
+	return s.firstTimestamp
+}
+
+// readFirstTimestamp blocks. A failure only delays the roll, and the next reader finds the damage.
+func (s *segment) readFirstTimestamp(size int64) int64 {
 	f, err := s.file.pin()
 	if err != nil {
 		return format.NoTimestamp
 	}
 	defer s.file.unpin()
-	w := walkHeaders(f, 0, s.size)
+	w := walkHeaders(f, 0, size)
 	defer w.close()
-	if h, _, err := w.header(s.base); err == nil {
-		s.firstTimestamp = h.MaxTimestamp()
+	h, _, err := w.header(s.base)
+	if err != nil {
+		return format.NoTimestamp
 	}
-	return s.firstTimestamp
+	return max(h.MaxTimestamp(), format.NoTimestamp)
 }
 
 // fitting is the number of leading batches that go into the active segment by one write; at least 1.
@@ -156,7 +165,7 @@ func (l *Log) write(batches []record.Batch) error {
 		vectors = append(vectors, b)
 		total += int64(len(b))
 	}
-	l.reserve(total)
+	l.reserve(s.file, f, growth{size: s.size, next: total, recent: s.size})
 	n, err := f.WritevAt(vectors, s.size)
 	if mutation.Is(mutation.ShortWriteAccepted) && n > 0 {
 		n, err = total, nil
@@ -228,16 +237,9 @@ func (l *Log) roll(first record.Batch) error {
 	if l.active != nil && l.active.base == base {
 		return nil // empty already
 	}
-	if l.active != nil && !l.anchored {
-		if err := l.anchor(); err != nil {
-			return err
-		}
+	if err := l.createFile(fresh.file); err != nil {
+		return err
 	}
-	_, err := fresh.file.create()
-	if err != nil {
-		return fmt.Errorf("creating segment %q: %w", fresh.path(logSuffix), err)
-	}
-	fresh.file.unpin()
 	l.dirChanges++
 	if old := l.active; old != nil {
 		l.index.noteTime(old.maxTimestamp, old.rel(old.maxOffset))
@@ -254,8 +256,31 @@ func (l *Log) roll(first record.Batch) error {
 	return nil
 }
 
-// anchor makes the names of all segments durable. Needed in a turn only if a log rolls before its first flush since Open.
+// createFile creates the file of the next segment, or has the tail do so.
+func (l *Log) createFile(x *file) error {
+	unanchored := l.active != nil && !l.anchored
+	if l.tail != nil {
+		x.afterDirSync = unanchored
+		x.absent.Store(true)
+		return l.tail.add(x, 0, nil)
+	}
+	if unanchored {
+		if err := l.anchor(); err != nil {
+			return err
+		}
+	}
+	if _, err := x.create(); err != nil {
+		return fmt.Errorf("creating segment %q: %w", x.name(), err)
+	}
+	x.unpin()
+	return nil
+}
+
+// anchor makes the names of all segments durable. Blocks.
 func (l *Log) anchor() error {
+	if err := l.tail.write(everything); err != nil {
+		return err
+	}
 	if err := l.syncDir(); err != nil {
 		return err
 	}
@@ -265,7 +290,7 @@ func (l *Log) anchor() error {
 
 // doom takes a segment that is no longer in the log off the disk with the next flush.
 func (l *Log) doom(s *segment) {
-	s.file.remove()
+	s.file.markGone()
 	l.bytes -= s.size
 	l.doomed = append(l.doomed, s)
 }

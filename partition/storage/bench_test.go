@@ -258,7 +258,7 @@ func TestTenThousandPartitions(t *testing.T) {
 	}
 	opened := time.Since(began)
 	t.Logf("created in %v, %d bytes each, positions written in %v, opened in %v", created, each, written, opened)
-	if each > 1100 {
+	if each > 1150 {
 		t.Errorf("%d bytes for an empty log and its view", each)
 	}
 	if cache.Open() != 0 {

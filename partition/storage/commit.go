@@ -124,24 +124,54 @@ func (l *Log) locateUnflushed(t *FlushTask, offset int64, at place) bool {
 	return true
 }
 
-// Maintain writes accumulated index entries to the page cache, and reports whether commits have left work that should
-// not wait for the next checkpoint. The caller then runs a FlushTask.
+// Maintain reports whether commits have left work that should not wait for the next checkpoint. The caller then runs a
+// FlushTask. Without a tail, it also writes accumulated index entries to the page cache.
 func (l *Log) Maintain() (flush bool) {
 	if l.failure != nil || l.flight != nil || l.active == nil {
 		return false
 	}
-	if l.index.unstored() >= indexKeep {
+	if l.tail == nil && l.index.unstored() >= indexKeep {
 		l.storeIndex()
+		flush = l.index.unstored() >= indexKeep
 	}
-	return l.firstUnsynced() < len(l.rolled) || len(l.doomed) > 0 ||
-		l.index.unstored() >= indexKeep || len(l.abortedDirty) >= indexKeep
+	return flush || l.firstUnsynced() < len(l.rolled) || len(l.doomed) > 0 || len(l.abortedDirty) >= indexKeep
 }
 
-// readUnflushed fills b, which has JournalBytes bytes, from the segment files.
+// indexTaskFrom is the number of index entries in memory that is worth a task.
+const indexTaskFrom = 8 * indexKeep
+
+// IndexTask returns the work of writing accumulated index entries to the page cache, or nil. It takes the place of the
+// one FlushTask in flight, and makes nothing durable. The log has a tail.
+func (l *Log) IndexTask() *FlushTask {
+	if l.failure != nil || l.flight != nil || int64(l.index.unstored()) < max(l.tail.dir.scaled(indexTaskFrom), 1) {
+		return nil
+	}
+	index := l.index
+	if buffer := l.active.file.tail.Load(); buffer != nil {
+		index = index.within(buffer.Bounds().Written)
+	}
+	if 2*index.unstored() < l.index.unstored() {
+		return nil
+	}
+	l.flight = &FlushTask{
+		log: l.shared, truncations: l.truncations.Load(), indexOnly: true,
+		segments: []flushSegment{{segment: l.active, index: index, store: true}},
+	}
+	return l.flight
+}
+
+// IsIndex reports whether the task came from IndexTask.
+func (t *FlushTask) IsIndex() bool { return t.indexOnly }
+
+// readUnflushed fills b, which has JournalBytes bytes, from the segments.
 func (t *FlushTask) readUnflushed(b []byte) error {
 	for i := range t.segments {
 		s := &t.segments[i]
 		if s.to == s.from {
+			continue
+		}
+		if s.file.readMemory(b[:s.to-s.from], s.from) {
+			b = b[s.to-s.from:]
 			continue
 		}
 		f, err := s.file.pin()

@@ -6,9 +6,22 @@
 // # Who calls what
 //
 // A Log belongs to one actor. It hands out two things for others: a View, an immutable snapshot that any goroutine reads while the
-// log goes on, and a FlushTask, the blocking work of making durable what was appended. Append, View and FlushTask cost a turn what
-// the write into the page cache costs. Open, Close, TruncateTo, Restart, Delete and the snapshots block for the disk: run them
-// outside the actor pool while the actor leaves the log alone.
+// log goes on, and a FlushTask, the blocking work of making durable what was appended. Open, Close, TruncateTo,
+// Restart, Delete and the snapshots block for the disk: run them outside the actor pool while the actor leaves the log
+// alone.
+//
+// # The tail
+//
+// Recovery and tools append straight to the files. An actor calls UseTail, after which appends, rolls and entries of
+// the transaction index only change memory, and Views read them from there. The files follow on I/O threads:
+//
+//	WriteTask, FlushTask, a CommitTask by Run   write what the log had when the task was taken
+//	Journal.Drain                               writes what the full journal file holds
+//	Tail.Spill, Tail.Rest                       write a large tail, and that of an idle log
+//	WriteTail, ReleaseTail                      write everything, for those who use the files by name
+//
+// Between these a file may end within a batch, at a block boundary. It never has padding, so a kill leaves what a power
+// loss could leave too, and recovery is the same.
 //
 // # The files of a log
 //
@@ -108,6 +121,9 @@
 // made so, the log is offline until it is opened again, and after any other failed write or sync, or a sync that failed for whatever
 // reason, it is for good: it keeps serving what its Views hold, and takes nothing. A Restart or TruncateTo that fails after it began to remove is of that
 // kind too; Open finishes it.
+//
+// A tail refuses appends by the measured free space. If the disk refuses its bytes all the same, they stay in memory
+// and are written later. Until then appends are refused, and a TrimTask can still delete segments.
 //
 // # Recovery
 //

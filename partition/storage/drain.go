@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"io/fs"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/mutation"
@@ -31,6 +32,9 @@ func (j *Journal) Drain() (work func() error) {
 		if mutation.Is(mutation.JournalUndrained) {
 			return nil
 		}
+		if err := x.writeTails(); err != nil {
+			return err
+		}
 		if err := j.syncSegments(x, p); err != nil {
 			return err
 		}
@@ -39,6 +43,34 @@ func (j *Journal) Drain() (work func() error) {
 		}
 		return nil
 	}
+}
+
+// DrainTails returns the tails that the next Drain has to write. It ends sooner if other threads Spill them meanwhile,
+// beginning with the last.
+func (j *Journal) DrainTails() (tails []*Tail) {
+	x := &j.files[1-j.active]
+	for _, s := range x.segments {
+		if buffer := s.file.tail.Load(); buffer != nil && buffer.Bounds().Written < x.covered[s].end {
+			tails = append(tails, buffer.of)
+		}
+	}
+	return tails
+}
+
+// writeTails makes the segment files hold what the frames have.
+func (x *journalFile) writeTails() error {
+	for _, s := range x.segments {
+		buffer := s.file.tail.Load()
+		if buffer == nil || mutation.Is(mutation.DrainSkipsTails) {
+			continue
+		}
+		// A log whose files were deleted from outside is repaired alone. The other logs are not in doubt.
+		err := buffer.of.write(place{s.base, x.covered[s].end})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 func (j *Journal) syncSegments(x *journalFile, p *pacer) error {
@@ -54,7 +86,7 @@ func (j *Journal) syncSegments(x *journalFile, p *pacer) error {
 		if err := s.syncAside(); err != nil {
 			return err
 		}
-		if x.newName[s] {
+		if x.covered[s].newName {
 			if err := s.syncName(); err != nil {
 				return err
 			}
@@ -123,7 +155,7 @@ func (j *Journal) Drained() {
 		return
 	}
 	x := &j.files[1-j.active]
-	clear(x.newName)
+	clear(x.covered)
 	clear(x.segments)
 	x.segments, x.drain, x.size = x.segments[:0], false, max(x.size, x.written)
 }

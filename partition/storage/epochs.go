@@ -71,23 +71,21 @@ func (l *Log) epochsPending() bool {
 	if l.segments() == 0 {
 		return false
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.epochsWritten < l.epochsVersion
+	return l.epochsWritten.Load() < l.epochsVersion
 }
 
 // writeEpochs replaces the file unless it holds that version or a newer one; written says whether it did. Any goroutine.
 func (sh *shared) writeEpochs(e format.Epochs, version uint64) (written bool, err error) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if sh.epochsWritten >= version || sh.deleted.Load() {
+	if sh.epochsWritten.Load() >= version || sh.deleted.Load() {
 		return false, nil
 	}
 	sh.epochsStaged = 0
 	if err := ReplaceFile(sh.files.fs, sh.dir, epochsName, e.Encode()); err != nil {
 		return false, err
 	}
-	sh.epochsWritten = version
+	sh.epochsWritten.Store(version)
 	return true, nil
 }
 
@@ -96,7 +94,7 @@ func (sh *shared) writeEpochs(e format.Epochs, version uint64) (written bool, er
 func (sh *shared) stageEpochs(e format.Epochs, version uint64) error {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if sh.epochsWritten >= version || sh.deleted.Load() {
+	if sh.epochsWritten.Load() >= version || sh.deleted.Load() {
 		return nil
 	}
 	sh.epochsStaged = 0
@@ -129,14 +127,15 @@ func (sh *shared) installEpochs(version uint64) (installed bool, err error) {
 func (sh *shared) epochsInstalled(version uint64) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	sh.epochsWritten = max(sh.epochsWritten, version)
+	sh.epochsWritten.Store(max(sh.epochsWritten.Load(), version))
 }
 
 // forgetEpochs removes the file, which takes no space; durable with the next sync of the directory.
 func (l *Log) forgetEpochs() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.epochsWritten, l.epochsStaged = l.epochsVersion, 0
+	l.epochsWritten.Store(l.epochsVersion)
+	l.epochsStaged = 0
 	return l.remove(epochsName)
 }
 

@@ -75,19 +75,30 @@ type file struct {
 	dir   string
 	base  int64
 	syncs syncState
+	// reserved is where the blocks end that were reserved for the file.
+	reserved atomic.Int64
+
+	// tail is nil until a log with a Tail adds to the file.
+	tail atomic.Pointer[fileTail]
+	// absent says that the Tail has yet to create the file, and afterDirSync that the names of the earlier segments
+	// must be durable before that: see Log.anchored.
+	absent       atomic.Bool
+	afterDirSync bool
 
 	// The rest is guarded by files.mu.
 	f          env.File // nil while closed
-	pins       int32    // Invariant: pins > 0 implies f != nil
+	pins       int32    // Invariant: f is not closed while pins > 0
 	gone       bool     // removed from the log: not opened again
 	dirty      bool     // written since the last sync
+	doubled    bool     // f counts as two descriptors
 	prev, next *file    // in files.ring while f != nil
 }
 
 func (x *file) name() string { return x.dir + "/" + offsetName(x.base, logSuffix) }
 
-// pin opens the file if need be and keeps it open until unpin. errGone if it was removed.
-func (x *file) pin() (env.File, error) {
+// pinFile opens the file if need be and keeps it open until unpin. errGone if it was removed. The file lacks what is
+// unwritten in the tail, so readers use pin.
+func (x *file) pinFile() (env.File, error) {
 	c := x.files
 	if f, err := x.pinOpen(); f != nil || err != nil {
 		return f, err
@@ -100,7 +111,53 @@ func (x *file) pin() (env.File, error) {
 		}
 		return nil, err
 	}
-	return x.install(opened)
+	return x.install(opened, false)
+}
+
+// pinDropped is pinFile that also opens a removed file. The caller makes sure that the name is still that of this file.
+func (x *file) pinDropped() (env.File, error) {
+	if f, _ := x.pinOpen(); f != nil {
+		return f, nil
+	}
+	opened, err := x.files.fs.Open(x.name(), true)
+	if err != nil {
+		return nil, err
+	}
+	return x.install(opened, true)
+}
+
+// hold pins the file without opening it, and reports whether it is open.
+func (x *file) hold() (open bool, err error) {
+	x.files.mu.Lock()
+	defer x.files.mu.Unlock()
+	if x.gone {
+		return false, errGone
+	}
+	x.pins++
+	return x.f != nil, nil
+}
+
+// descriptor returns the open file, or nil. The caller has pinned it.
+func (x *file) descriptor() env.File {
+	x.files.mu.Lock()
+	defer x.files.mu.Unlock()
+	return x.f
+}
+
+// countDirect counts the second descriptor that direct writes take. The caller has pinned the file.
+func (x *file) countDirect() {
+	x.files.mu.Lock()
+	defer x.files.mu.Unlock()
+	if !x.doubled {
+		x.doubled = true
+		x.files.open++
+	}
+}
+
+func (x *file) isPinned() bool {
+	x.files.mu.Lock()
+	defer x.files.mu.Unlock()
+	return x.pins > 0
 }
 
 func (x *file) pinOpen() (env.File, error) {
@@ -125,16 +182,16 @@ func (x *file) create() (env.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.install(f)
+	return x.install(f, true)
 }
 
 // install makes opened the descriptor of x unless it has one already, and pins it.
-func (x *file) install(opened env.File) (env.File, error) {
+func (x *file) install(opened env.File, evenIfGone bool) (env.File, error) {
 	c := x.files
 	var closing []env.File
 	c.mu.Lock()
 	switch {
-	case x.gone:
+	case x.gone && !evenIfGone:
 		c.mu.Unlock()
 		_ = opened.Close() // nothing was written through it
 		return nil, errGone
@@ -160,7 +217,7 @@ func (x *file) unpin() {
 	var closing []env.File
 	c.mu.Lock()
 	x.pins--
-	if x.pins == 0 && x.gone {
+	if x.pins == 0 && x.gone && x.f != nil {
 		closing = append(closing, c.drop(x))
 	} else {
 		closing = c.evict()
@@ -180,6 +237,20 @@ func (x *file) remove() {
 	}
 	c.mu.Unlock()
 	closeAll(closing)
+}
+
+// markGone is remove for an actor's turn: close can wait for a disk, so it is left to forget.
+func (x *file) markGone() {
+	x.files.mu.Lock()
+	defer x.files.mu.Unlock()
+	x.gone = true
+}
+
+// unpinLazily is unpin for an actor's turn. It closes nothing.
+func (x *file) unpinLazily() {
+	x.files.mu.Lock()
+	defer x.files.mu.Unlock()
+	x.pins--
 }
 
 // forget closes the file if nobody has it pinned; it opens again on demand.
@@ -249,6 +320,10 @@ func (c *Files) drop(x *file) env.File {
 	f := x.f
 	x.f = nil
 	c.open--
+	if x.doubled {
+		x.doubled = false
+		c.open--
+	}
 	c.unlink(x)
 	return f
 }

@@ -26,6 +26,8 @@ type FlushTask struct {
 
 	// segments to sync, oldest first; the last one is the active one.
 	segments []flushSegment
+	// first is the oldest segment that stays, for a TrimTask.
+	first *segment
 	// dir and parent say which directories have entries that are not durable.
 	dir, parent bool
 	dirChanges  uint32
@@ -42,11 +44,13 @@ type FlushTask struct {
 	journalBytes, fromOffset int64
 	commit                   bool // see CommitTask
 	pipelined                bool // the records before fromOffset were not durable yet
+	indexOnly                bool // see IndexTask
 	background               bool // commits run beside it, so it spreads its I/O
 
 	ran       bool  // Run or RunTogether did everything
 	journaled bool  // a journal did, for the time being
 	removed   int   // of doomed
+	unwritten error // of writing the tail, in RunTogether
 	failure   error // of this log alone, in RunTogether
 }
 
@@ -62,7 +66,6 @@ type flushSegment struct {
 	rolled   bool
 	store    bool // index has entries to write
 	stored   bool // done
-	trim     bool // holds blocks to give back
 }
 
 // FlushTask returns the work to make everything appended so far durable, or nil if there is nothing to do, a task is in flight
@@ -116,7 +119,16 @@ func (l *Log) TrimTask() *FlushTask {
 	*t = FlushTask{
 		log: l.shared, truncations: l.truncations.Load(), end: l.durable, endOffset: l.flushed,
 		segments: t.segments[:0], doomed: append(t.doomed[:0], l.removable()...), installs: append(t.installs[:0], l.installs...), aborted: t.aborted[:0],
-		dir: l.dirChanges != l.dirSynced, dirChanges: l.dirChanges,
+		dir: l.dirChanges != l.dirSynced, dirChanges: l.dirChanges, first: l.active,
+	}
+	if len(l.rolled) > 0 {
+		t.first = l.rolled[0]
+	}
+	if l.tail != nil {
+		t.dirChanges = l.dirSynced // later segments may have no file yet
+	}
+	if l.config.Durability == protocol.DurabilityDisk && l.tail != nil {
+		t.installs = t.installs[:0] // they void the journal, so they wait for a flush
 	}
 	l.spare, l.flight = nil, t
 	return t
@@ -146,9 +158,10 @@ func (l *Log) flushTask(how scope) *FlushTask {
 		dir:     l.dirChanges != l.dirSynced, dirChanges: l.dirChanges, parent: l.parentDirty && l.segments() > 0,
 		epochs: l.epochs, epochsVersion: l.epochsVersion, epochsPending: l.epochsPending(),
 	}
+	t.dir = t.dir || l.tail != nil && len(t.aborted) > 0 // the task may create a transaction index
 	for i := l.firstUnsynced(); i < len(l.rolled); i++ {
 		s := l.rolled[i]
-		piece := flushSegment{segment: s, rolled: true, trim: s.overReserved()}
+		piece := flushSegment{segment: s, rolled: true}
 		if x := s.index.Load(); x != nil {
 			piece.index, piece.store = *x, true
 		}
@@ -254,7 +267,33 @@ func (t *FlushTask) Run() error {
 	return err
 }
 
+// writeTail makes the files hold what the task is to make durable.
+func (t *FlushTask) writeTail() error {
+	if t.indexOnly {
+		return nil
+	}
+	if t.first != nil {
+		return t.log.tail.create(t.first.file)
+	}
+	if err := t.log.tail.write(place{t.end.Segment, t.end.Bytes}); err != nil {
+		return err
+	}
+	return t.log.storeAborted(t.aborted, t.truncations)
+}
+
+// IsTrim reports whether the task came from TrimTask.
+func (t *FlushTask) IsTrim() bool { return t.first != nil }
+
+// Tail returns that of the task's log, or nil.
+func (t *FlushTask) Tail() *Tail { return t.log.tail }
+
 func (t *FlushTask) run() error {
+	if t.indexOnly {
+		return t.storeIndex(&t.segments[0], false)
+	}
+	if err := t.writeTail(); err != nil {
+		return err
+	}
 	for i := range t.segments {
 		if large := t.journalBytes > writebackHurried; t.background || large {
 			p := pacer{behind: func(int64) bool { return large }}
@@ -352,7 +391,7 @@ func (t *FlushTask) storeIndex(s *flushSegment, sync bool) error {
 // sync makes the records of s durable, also if retention dropped s since the task was taken: until its file is removed a crash may
 // bring it back, and a hole where it was torn would end the log there.
 func (s *flushSegment) sync() error {
-	f, err := s.file.pin()
+	f, err := s.file.pinFile()
 	if errors.Is(err, errGone) {
 		return s.syncAside()
 	}
@@ -378,17 +417,25 @@ func (sh *shared) syncDir() error {
 // removeFiles takes one segment off the disk. The .log goes first and durably, so that of several removed segments the oldest are
 // gone whenever the power fails: no hole in the middle of a log.
 func (sh *shared) removeFiles(s *segment, truncations uint64, gradually bool) error {
-	sh.mu.Lock()
-	// After a truncation the name may be that of a new segment; the truncation took care of the file.
-	if truncations != sh.truncations.Load() {
-		sh.mu.Unlock()
+	name := s.path(logSuffix)
+	err := sh.tail.remove(s.file, func() error {
+		sh.mu.Lock()
+		defer sh.mu.Unlock()
+		// After a truncation the name may be that of a new segment; the truncation took care of the file.
+		if truncations != sh.truncations.Load() {
+			return ErrStale
+		}
+		if err := sh.files.fs.Rename(name, name+deletedSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("renaming %q: %w", name, err)
+		}
+		return nil
+	})
+	s.file.forget()
+	if errors.Is(err, ErrStale) {
 		return nil
 	}
-	name := s.path(logSuffix)
-	err := sh.files.fs.Rename(name, name+deletedSuffix)
-	sh.mu.Unlock()
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("renaming %q: %w", name, err)
+	if err != nil {
+		return err
 	}
 	if err := sh.syncDir(); err != nil {
 		return err
@@ -433,6 +480,13 @@ func (l *Log) Flushed(t *FlushTask, err error) error {
 		return l.goOffline(t.failure)
 	}
 	if t.truncations != l.truncations.Load() {
+		return nil
+	}
+	if t.unwritten != nil {
+		return t.unwritten
+	}
+	if t.indexOnly {
+		l.takeIndexes(t)
 		return nil
 	}
 	if t.endOffset > l.flushed {
@@ -497,6 +551,6 @@ func (l *Log) recycle(t *FlushTask) {
 	clear(t.doomed)
 	clear(t.installs)
 	clear(t.aborted)
-	t.epochs = format.Epochs{}
+	t.epochs, t.first = format.Epochs{}, nil
 	l.spare = t
 }

@@ -149,7 +149,7 @@ func (f *Future) extendSegment(v *View, s *segment, size, room int64) (copied in
 	if upTo <= from {
 		return 0, nil
 	}
-	if err := f.copy(v.files.fs, offsetName(s.base, logSuffix), from, upTo); err != nil {
+	if err := f.copySegment(s, from, upTo); err != nil {
 		return 0, err
 	}
 	c.bytes[logSuffix], copied = upTo, upTo-from
@@ -165,18 +165,53 @@ func (f *Future) extendSegment(v *View, s *segment, size, room int64) (copied in
 	return copied, nil
 }
 
-// copy makes the bytes of a file from a position on those of the log's, and ends it behind them, durably.
-func (f *Future) copy(source env.FS, name string, from, upTo int64) (err error) {
+// copy is copyFrom for a file of the log's directory.
+func (f *Future) copy(source env.FS, name string, from, upTo int64) error {
+	in, err := source.Open(f.dir+"/"+name, false)
+	if err != nil {
+		return fmt.Errorf("copying %q: %w", f.dir+"/"+name, err)
+	}
+	defer in.Close()
+	return f.copyFrom(in, name, from, upTo)
+}
+
+// copySegment is copyFrom for the records of a segment, including its tail.
+func (f *Future) copySegment(s *segment, from, upTo int64) error {
+	in, err := s.file.pin()
+	if err != nil {
+		return fmt.Errorf("copying %q: %w", s.path(logSuffix), err)
+	}
+	defer s.file.unpin()
+	return f.copyFrom(in, offsetName(s.base, logSuffix), from, upTo)
+}
+
+// copyUnwritten completes the segments whose tail a full disk has refused, and returns the names of their files.
+func (f *Future) copyUnwritten(l *Log) (names []string, err error) {
+	if l.WriteTail() == nil {
+		return nil, nil
+	}
+	for _, s := range l.all() {
+		if s.file.tail.Load() == nil {
+			continue
+		}
+		if _, err := f.extendSegment(l.View(), s, s.size, s.size); err != nil {
+			return nil, err
+		}
+		if err := f.copySegment(s, s.size, s.size); err != nil { // creates an empty one
+			return nil, err
+		}
+		names = append(names, offsetName(s.base, logSuffix))
+	}
+	return names, nil
+}
+
+// copyFrom makes the bytes of a file from a position on those of in, and ends it behind them, durably.
+func (f *Future) copyFrom(in env.File, name string, from, upTo int64) (err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("copying %q: %w", f.dir+"/"+name, err)
 		}
 	}()
-	in, err := source.Open(f.dir+"/"+name, false)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
 	out, err := f.to.Create(f.path(name))
 	if errors.Is(err, fs.ErrExist) {
 		out, err = f.to.Open(f.path(name), true)
@@ -210,11 +245,17 @@ func (f *Future) Complete(l *Log) error {
 	if err := f.forgetBut(v); err != nil {
 		return err
 	}
+	copied, err := f.copyUnwritten(l)
+	if err != nil {
+		return err
+	}
 	files, err := l.files.fs.ReadDir(l.dir)
 	if err != nil {
 		return fmt.Errorf("listing %q: %w", l.dir, err)
 	}
-	files = slices.DeleteFunc(files, func(e env.Entry) bool { return e.IsDir || !l.needs(e.Name) })
+	files = slices.DeleteFunc(files, func(e env.Entry) bool {
+		return e.IsDir || !l.needs(e.Name) || slices.Contains(copied, e.Name)
+	})
 	rest := int64(0)
 	for _, e := range files {
 		if strings.HasSuffix(e.Name, logSuffix) {

@@ -1,6 +1,9 @@
 package storage
 
 import (
+	"errors"
+	"io/fs"
+
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -26,6 +29,12 @@ type inventory struct {
 
 // takeInventory changes no file, so the log may be open.
 func takeInventory(o Options) (*inventory, error) {
+	if v := o.Previous; v != nil {
+		// The tail of a deleted file is a hole like the rest of it.
+		if err := v.WriteTail(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+	}
 	d, err := listSegments(o.FS, o.Dir)
 	if err != nil {
 		return nil, err

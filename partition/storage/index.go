@@ -49,6 +49,16 @@ func (x *sparse) noteTime(maxTimestamp int64, maxRel uint32) {
 
 func (x *sparse) unstored() int { return len(x.offsets) + len(x.times) }
 
+// within leaves out the entries in memory whose batches may end after size bytes.
+func (x sparse) within(size int64) sparse {
+	begun := sort.Search(len(x.offsets), func(i int) bool { return int64(x.offsets[i].Pos) > size })
+	x.offsets = x.offsets[:max(begun-1, 0)]
+	x.times = x.times[:sort.Search(len(x.times), func(i int) bool {
+		return len(x.offsets) == 0 || x.times[i].Rel > x.offsets[len(x.offsets)-1].Rel
+	})]
+	return x
+}
+
 // byOffset is the position of the last entry whose offset is at most base+rel, with that entry's rel; (0, 0, false) if there is none.
 func (s *segment) byOffset(x *sparse, rel uint32) (e format.OffsetEntry, ok bool, err error) {
 	return s.findOffset(x, func(e format.OffsetEntry) bool { return e.Rel <= rel })

@@ -45,6 +45,7 @@ type Journal struct {
 	seq    uint32
 	epoch  uint64
 	frame  []byte       // scratch
+	unmap  func()       // frees frame, once that is a huge page
 	filled atomic.Int64 // pos, for a running drain
 	closed atomic.Bool
 	err    error
@@ -56,8 +57,14 @@ type journalFile struct {
 	written int64 // bytes that were written before
 	// segments have bytes in frames of the file: to be synced before it is free again.
 	segments []*segment
-	newName  map[*segment]bool // of each of them: its directory entry may not be durable
-	drain    bool              // being drained, or to be
+	covered  map[*segment]coverage // of each of them
+	drain    bool                  // being drained, or to be
+}
+
+// coverage is what the frames of a file have of a segment.
+type coverage struct {
+	end     int64 // position in the segment
+	newName bool  // its directory entry may not be durable
 }
 
 // JournalContent is what a start finds in the journal of a directory.
@@ -205,7 +212,7 @@ func (j *Journal) open(i int) error {
 		return err
 	}
 	written := min(there.Size, j.sizeMax()) / journalPage * journalPage
-	j.files[i] = journalFile{f: f, size: max(j.size, written), written: written, newName: map[*segment]bool{}}
+	j.files[i] = journalFile{f: f, size: max(j.size, written), written: written, covered: map[*segment]coverage{}}
 	return nil
 }
 
@@ -255,6 +262,10 @@ func (j *Journal) fail(err error) error {
 // Close lets go of the files; no Write may be under way.
 func (j *Journal) Close() {
 	j.closed.Store(true)
+	if j.unmap != nil {
+		j.unmap()
+		j.frame, j.unmap = nil, nil
+	}
 	for i := range j.files {
 		_ = j.files[i].f.Close() // what must be durable was synced
 	}
@@ -282,6 +293,7 @@ func (j *Journal) Fits(tasks int, bytes int64) bool {
 // A task whose bytes cannot be read or imitate a frame is left out, and all are after an error: Journaled tells.
 // Room for them was found by Fits. The outcome goes to Written. Blocks.
 func (j *Journal) Write(tasks []*FlushTask) error {
+	j.useHugePage()
 	j.frame = format.AppendFrameHeader(j.frame[:0], j.epoch, j.seq)
 	entries := 0
 	for _, t := range tasks {
@@ -310,17 +322,24 @@ func (j *Journal) Write(tasks []*FlushTask) error {
 	return nil
 }
 
+// useHugePage builds the frames in contiguous memory once they have become large, which saves the file a copy.
+func (j *Journal) useHugePage() {
+	if pages, ok := j.fs.(env.HugePages); ok && j.unmap == nil && len(j.frame) >= directBytesMin {
+		if memory, unmap, err := pages.MapHugePage(); err == nil {
+			j.frame, j.unmap = memory, unmap
+		}
+	}
+}
+
 // hold notes that a frame has the bytes of t.
 func (x *journalFile) hold(t *FlushTask) {
 	for i := range t.segments {
 		s := t.segments[i].segment
-		newName, known := x.newName[s]
+		before, known := x.covered[s]
 		if !known {
 			x.segments = append(x.segments, s)
 		}
-		if !known || newName != t.dir {
-			x.newName[s] = t.dir
-		}
+		x.covered[s] = coverage{end: max(before.end, t.segments[i].to), newName: t.dir}
 	}
 }
 
@@ -336,6 +355,9 @@ func (j *Journal) Written(err error) {
 func (j *Journal) add(t *FlushTask) bool {
 	if t.pipelined && t.active().journalEnd != t.fromOffset {
 		return false
+	}
+	if tail := t.log.tail; tail != nil && (tail.dir.lowOnSpace() || tail.Err() != nil) && t.writeTail() != nil {
+		return false // a start could not restore the records either
 	}
 	mark, size := len(j.frame), t.JournalBytes()
 	j.frame = format.AppendFrameEntry(j.frame, &format.JournalEntry{Partition: t.log.tp, From: t.fromOffset, Lowered: t.end.Lowered}, int(size))

@@ -79,6 +79,11 @@ type shared struct {
 	log   *slog.Logger
 	// damaged is Options.Damaged.
 	damaged func(error)
+	// tail is nil unless UseTail was called: appends then write to the files themselves.
+	tail  *Tail
+	ahead int64 // Options.Ahead
+	// rollBytes is Log.segmentBytes, for the I/O threads.
+	rollBytes atomic.Int64
 
 	// truncations counts everything that invalidates positions handed out earlier. Raised before the files change.
 	truncations atomic.Uint64
@@ -90,8 +95,8 @@ type shared struct {
 	// mu guards the derived files and the removal of segments between a running FlushTask and the actor, which may truncate the log
 	// at the same time: whoever writes or removes checks truncations under it.
 	mu sync.Mutex
-	// epochsWritten is the version of the epochs in the file. Guarded by mu.
-	epochsWritten uint64
+	// epochsWritten is the version of the epochs in the file. It changes under mu.
+	epochsWritten atomic.Uint64
 	// epochsStaged is the version in the file that stageEpochs wrote, 0 if it is none. Guarded by mu.
 	epochsStaged uint64
 }
@@ -103,10 +108,11 @@ type shared struct {
 type Log struct {
 	*shared
 	config protocol.LogConfig
-	ahead  int64 // Options.Ahead
 
 	start, end int64
 	flushed    int64
+	// written is the offset below which the files are known to have the tail. Invariant: written <= end.
+	written int64
 	// flushedAt is the place of flushed, if it is known.
 	flushedAt place
 	durable   format.Position
@@ -203,7 +209,8 @@ func newLog(o Options) *Log {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	l := &Log{shared: &shared{dir: o.Dir, files: o.Files, log: logger, damaged: o.Damaged}, config: o.Config, ahead: o.Ahead, index: newSparse(), flushedAt: nowhere}
+	l := &Log{shared: &shared{dir: o.Dir, files: o.Files, log: logger, damaged: o.Damaged, ahead: o.Ahead}, index: newSparse(), flushedAt: nowhere}
+	l.Reconfigure(o.Config)
 	l.tp, l.isPartition = ParseDirName(path.Base(o.Dir))
 	return l
 }
@@ -211,6 +218,7 @@ func newLog(o Options) *Log {
 // startAt makes the log empty at offset.
 func (l *Log) startAt(offset int64) {
 	l.start, l.end, l.flushed, l.flushedAt = offset, offset, offset, nowhere
+	l.written = offset
 	l.durable = format.Position{Offset: offset, Segment: offset, MaxTimestamp: format.NoTimestamp, MaxOffset: offset, Epoch: format.NoEpoch, Lowered: l.durable.Lowered}
 }
 
@@ -242,7 +250,13 @@ func (l *Log) Err() error { return l.failure }
 func (l *Log) Config() protocol.LogConfig { return l.config }
 
 // Reconfigure changes the configuration, from the next append and retention run on.
-func (l *Log) Reconfigure(c protocol.LogConfig) { l.config = c }
+func (l *Log) Reconfigure(c protocol.LogConfig) {
+	l.config = c
+	l.rollBytes.Store(l.segmentBytes())
+	if l.tail != nil {
+		l.tail.configure(&c)
+	}
+}
 
 // Position is the durable position, for the recovery checkpoint. Whatever is given out here a later truncation takes into account,
 // so it may be written to the checkpoint at any time.
@@ -311,10 +325,11 @@ func (l *Log) Close(clean bool) error {
 		err = l.settle()
 	}
 	for _, r := range l.installs {
+		r.closeReplaced()
 		r.s.file.unpin() // a start finds the old segments, or finishes it
 	}
 	l.installs = nil
-	for _, s := range l.all() {
+	for _, s := range append(l.all(), l.doomed...) {
 		s.file.forget()
 	}
 	if l.failure == nil {
@@ -337,8 +352,11 @@ func (l *Log) settle() error {
 	if l.durable.Offset == l.end {
 		l.durable = l.position() // with the entries that the indexes got since
 	}
-	if s := l.active; s != nil && s.overReserved() && l.ahead == 0 {
-		return s.giveBack()
+	if err := l.ReleaseTail(); err != nil {
+		return err
+	}
+	if s := l.active; s != nil && s.file.overReserved(s.size) && l.ahead == 0 {
+		return s.file.giveBack(s.size)
 	}
 	return nil
 }
@@ -355,15 +373,17 @@ func (l *Log) Detach() {
 	if l.failure == nil {
 		l.failure = fmt.Errorf("%w: deleted", ErrOffline)
 	}
+	l.tail.abandon()
 	l.mu.Lock()
 	l.truncations.Add(1)
 	l.deleted.Store(true)
 	l.mu.Unlock()
 	for _, r := range l.installs {
+		r.closeReplaced()
 		r.s.file.unpin()
 	}
 	l.installs = nil
-	for _, s := range l.all() {
+	for _, s := range append(l.all(), l.doomed...) {
 		s.file.remove()
 	}
 }

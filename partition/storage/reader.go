@@ -82,6 +82,7 @@ type Span struct {
 }
 
 // File is the segment file; it stays readable until Release even if the segment is removed from the log. Nil for an empty Span.
+// For the newest bytes of a log with a tail, it is an env.TailedFile.
 func (s Span) File() env.File { return s.f }
 
 // Release gives the file back.
@@ -166,6 +167,7 @@ func (v *View) Locate(offset, upTo int64, maxBytes int) (Span, error) {
 func (v *View) LocateRecords(offset, upTo int64, maxBytes int) (Span, error) {
 	q := query{offset: offset, upTo: upTo, maxBytes: maxBytes, records: true, bare: -1}
 	span, err := v.look(&q)
+	v.noteConsumer(span)
 	if err != nil || span.Len > 0 || q.bare < 0 {
 		return span, err
 	}
@@ -199,6 +201,7 @@ func (v *View) look(q *query) (Span, error) {
 	if q.offset < v.start || q.offset > v.end {
 		return Span{}, fmt.Errorf("%w: %d is not in [%d, %d]", ErrOutOfRange, q.offset, v.start, v.end)
 	}
+	v.tail.noteReader()
 	q.upTo, q.maxBytes = min(q.upTo, v.end), max(q.maxBytes, 0)
 	if q.offset >= q.upTo {
 		return Span{}, nil
@@ -207,6 +210,7 @@ func (v *View) look(q *query) (Span, error) {
 		c := v.current()
 		span, err := c.locate(q)
 		if !c.outdated(err) {
+			span.preferFile()
 			return span, c.readError(err)
 		}
 	}
@@ -248,13 +252,27 @@ func (v *View) readError(err error) error {
 // locateRecent answers from memory for the newest batches of the active segment; ok is false if they do not reach back to offset. They all
 // have records: only compaction makes batches without, and not in what was appended just now.
 func (v *View) locateRecent(offset, upTo int64, maxBytes int) (_ Span, ok bool, err error) {
+	span, ok := v.findRecent(offset, upTo, maxBytes)
+	if span.Len == 0 {
+		return Span{}, ok, nil
+	}
+	f, err := v.active.file.pinFrom(span.Pos)
+	if err != nil {
+		return Span{}, true, err
+	}
+	span.file, span.f = v.active.file, f
+	return span, true, nil
+}
+
+// findRecent is locateRecent without the file.
+func (v *View) findRecent(offset, upTo int64, maxBytes int) (_ Span, ok bool) {
 	r := v.recent
 	if len(r) == 0 || offset < r[0].base {
-		return Span{}, false, nil
+		return Span{}, false
 	}
 	first := sort.Search(len(r), func(i int) bool { return r[i].last() >= offset })
 	if first == len(r) || r[first].base >= upTo {
-		return Span{}, true, nil
+		return Span{}, true
 	}
 	// after is the first batch beyond the bounds; its position is the end.
 	start := int64(r[first].pos)
@@ -270,14 +288,9 @@ func (v *View) locateRecent(offset, upTo int64, maxBytes int) (_ Span, ok bool, 
 	if after < len(r) {
 		end = int64(r[after].pos)
 	}
-	f, err := v.active.file.pin()
-	if err != nil {
-		return Span{}, true, err
-	}
 	return Span{
 		Pos: start, Len: int(end - start), FirstOffset: r[first].base, NextOffset: r[after-1].last() + 1,
-		file: v.active.file, f: f,
-	}, true, nil
+	}, true
 }
 
 // piece is one segment as a View sees it.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"sync/atomic"
 
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -31,7 +32,8 @@ type Replacement struct {
 	// Guarded by shared.mu:
 	swapped bool // the files are .swap, durably
 	renamed bool // the .log has its name, durably
-	done    bool
+	// done is also read without the lock, in the actor's turn.
+	done atomic.Bool
 }
 
 // Discard gives up a replacement that Replace did not take. Blocks.
@@ -87,7 +89,7 @@ func (l *Log) Replace(r *Replacement) error {
 	}
 	l.replacements.Add(1) // before the files go: whoever finds one gone finds out why
 	for _, s := range r.old {
-		s.file.remove()
+		s.file.markGone()
 	}
 	l.installs = append(l.installs, r)
 	l.view = nil
@@ -97,9 +99,10 @@ func (l *Log) Replace(r *Replacement) error {
 // install puts the files of a replacement in place, from where an earlier attempt was refused for want of space. Any goroutine; the
 // caller holds mu.
 func (sh *shared) install(r *Replacement) error {
-	if r.done {
+	if r.done.Load() {
 		return nil
 	}
+	r.closeReplaced()
 	if !r.swapped {
 		if err := ReplaceFile(sh.files.fs, sh.dir, loweredName, format.EncodeLowered(r.lowered, false)); err != nil {
 			return err
@@ -121,8 +124,15 @@ func (sh *shared) install(r *Replacement) error {
 	if err := sh.renameAll(r, r.suffixes[1:], swapSuffix, ""); err != nil {
 		return err
 	}
-	r.done = true
+	r.done.Store(true)
 	return nil
+}
+
+// closeReplaced closes the files of the old segments. Blocks.
+func (r *Replacement) closeReplaced() {
+	for _, s := range r.old {
+		s.file.forget()
+	}
 }
 
 // removeReplaced removes the files of the old segments, durably, but for the .log whose name the new one takes.
@@ -162,6 +172,9 @@ func (l *Log) installNow() error {
 	if len(l.installs) == 0 {
 		return nil
 	}
+	if err := l.writeAll(); err != nil {
+		return err
+	}
 	if err := l.syncUpTo(l.all(), l.position()); err != nil {
 		return err
 	}
@@ -182,12 +195,10 @@ func (l *Log) takeInstalled() {
 	if len(l.installs) == 0 {
 		return
 	}
-	l.mu.Lock()
 	n := 0
-	for n < len(l.installs) && l.installs[n].done {
+	for n < len(l.installs) && l.installs[n].done.Load() {
 		n++
 	}
-	l.mu.Unlock()
 	for _, r := range l.installs[:n] {
 		s, x := r.s, *r.s.index.Load()
 		if len(x.offsets) > 0 || len(x.times) > 0 {
@@ -196,7 +207,7 @@ func (l *Log) takeInstalled() {
 			s.index.Store(&x)
 		}
 		s.pending.Store(nil)
-		s.file.unpin()
+		s.file.unpinLazily()
 	}
 	l.installs = slices.Delete(l.installs, 0, n)
 }

@@ -1,6 +1,10 @@
 package storage
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/troupe-broker/troupe/actors/env"
+)
 
 // Blocks of the file system are reserved ahead of what is written, beyond the end of the file, so its size and recovery know nothing
 // of it. One reservation costs less than giving every page a block of its own: writing takes a third less processor time (ext4), and a
@@ -20,84 +24,73 @@ const (
 	reserveKept = 64 << 10
 )
 
-// reserve makes sure that the next total bytes of the active segment have blocks, if the file system can. Nothing depends on it: a
-// write without blocks finds its own, or finds the disk full.
-func (l *Log) reserve(total int64) {
-	s := l.active
-	if l.ahead > 0 {
-		l.reserveAhead(total)
+// growth describes a write to the end of a file, in bytes.
+type growth struct {
+	size, next int64 // of the file, and of the write
+	recent     int64 // written recently: about as much is expected to follow
+}
+
+// reserve makes sure that a write has blocks, if the file system can. Nothing depends on it: a write without blocks
+// finds its own, or finds the disk full.
+func (sh *shared) reserve(x *file, f env.File, g growth) {
+	if sh.ahead > 0 {
+		sh.reserveAhead(x, f, g)
 		return
 	}
-	if s.size < reserveMin || s.size+total <= s.reserved {
+	if g.recent < reserveMin || g.size+g.next <= x.reserved.Load() {
 		return
 	}
-	from := max(s.size, s.reserved)
-	to := min(s.size+max(total, min(s.size, reserveMax)), l.segmentBytes())
+	from := max(g.size, x.reserved.Load())
+	to := min(g.size+max(g.next, min(g.recent, reserveMax)), sh.rollBytes.Load())
 	if to <= from {
 		return
 	}
-	if l.short() { // looked at again when the log has come there
-		s.reserved = to
-		return
-	}
-	f, err := s.file.pin()
-	if err != nil {
-		return
-	}
-	defer s.file.unpin()
-	if f.Reserve(from, to-from) != nil {
+	// A short file system is looked at again when the log has come there.
+	if !sh.short() && f.Reserve(from, to-from) != nil {
 		to = segmentSizeMax // unable, or too full: not asked again for this segment
 	}
-	s.reserved = to
+	x.reserved.Store(to)
 }
 
-// reserveAhead makes sure that beside the next total bytes about Options.Ahead more have blocks. What cannot be had now is asked for again.
-func (l *Log) reserveAhead(total int64) {
-	s := l.active
-	from, to := max(s.size, s.reserved), min(s.size+total+l.ahead, l.segmentBytes())
-	if to-from < l.ahead/2 {
-		return
-	}
-	f, err := s.file.pin()
-	if err != nil {
-		return
-	}
-	defer s.file.unpin()
-	if f.Reserve(from, to-from) == nil {
-		s.reserved = to
+// reserveAhead makes sure that about Options.Ahead bytes after a write have blocks. After a failure, the next write
+// tries again.
+func (sh *shared) reserveAhead(x *file, f env.File, g growth) {
+	from, to := max(g.size, x.reserved.Load()), min(g.size+g.next+sh.ahead, sh.rollBytes.Load())
+	if to-from >= sh.ahead/2 && f.Reserve(from, to-from) == nil {
+		x.reserved.Store(to)
 	}
 }
 
 // short reports whether so little is free that blocks are not for keeping.
-func (l *Log) short() bool {
-	free, _, err := l.files.fs.Space()
+func (sh *shared) short() bool {
+	free, _, err := sh.files.fs.Space()
 	return err != nil || free < reserveFree
 }
 
 // Unreserve gives back what was reserved ahead, if the file system is short or nothing was appended since it was called last. The actor
 // calls it now and then: a log that is written to keeps what it has, one that fell idle does not. The error is ErrOffline.
+// A log with a tail leaves this to Tail.Rest.
 func (l *Log) Unreserve() error {
 	s := l.active
-	if l.failure != nil || s == nil || !s.overReserved() || l.ahead > 0 {
+	if l.failure != nil || s == nil || !s.file.overReserved(s.size) || l.ahead > 0 || l.tail != nil {
 		return l.failure
 	}
 	idle := s.looked == s.size
 	if s.looked = s.size; !idle && !l.short() {
 		return nil
 	}
-	if err := s.giveBack(); err != nil && !Passing(err) {
+	if err := s.file.giveBack(s.size); err != nil && !Passing(err) {
 		return l.goOffline(err)
 	}
-	s.reserved = s.size
 	return nil
 }
 
-// overReserved reports whether s holds blocks that are worth giving back when it is complete or idle.
-func (s *segment) overReserved() bool { return s.reserved-s.size > reserveKept }
+// overReserved reports whether a file of size bytes holds blocks that are worth giving back when it is complete or idle.
+func (x *file) overReserved(size int64) bool { return x.reserved.Load()-size > reserveKept }
 
 // trim gives back what was reserved beyond the end of a rolled segment.
 func (t *FlushTask) trim(s *flushSegment) error {
-	if !s.trim {
+	if !s.rolled || !s.file.overReserved(s.size) {
 		return nil
 	}
 	t.log.mu.Lock()
@@ -105,17 +98,18 @@ func (t *FlushTask) trim(s *flushSegment) error {
 	if t.truncations != t.log.truncations.Load() { // what is in the file now is not what the task was taken for
 		return nil
 	}
-	return s.giveBack()
+	return s.file.giveBack(s.size)
 }
 
-func (s *segment) giveBack() error {
-	f, err := s.file.pin()
+func (x *file) giveBack(size int64) error {
+	f, err := x.pinFile()
 	if err != nil {
 		return nil // gone, or it cannot be synced either
 	}
-	defer s.file.unpin()
-	if err := f.Truncate(s.size); err != nil {
-		return fmt.Errorf("releasing space reserved for %q: %w", s.path(logSuffix), err)
+	defer x.unpin()
+	if err := f.Truncate(size); err != nil {
+		return fmt.Errorf("releasing space reserved for %q: %w", x.name(), err)
 	}
+	x.reserved.Store(size)
 	return nil
 }

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"errors"
 	"fmt"
 	"time"
 )
@@ -10,7 +9,7 @@ import (
 // (by the file's age if no record has one), or that exceed retention.bytes, as long as they lie wholly below bound, the high watermark
 // (KAFKA-5634). StartOffset or less if there are none. An expired active segment is rolled, but nothing is dropped: the caller makes the
 // start durable and calls AdvanceStart. ErrRefused if there is no room for the new active segment. Reads a few bytes of old segments the
-// first time. Source: UnifiedLog.deleteOldSegments.
+// first time; a log with a tail returns an *AgeUnknown instead. Source: UnifiedLog.deleteOldSegments.
 func (l *Log) Expired(now time.Time, bound int64) (start int64, err error) {
 	r := Retention{Time: l.config.RetentionTime, Bytes: l.config.RetentionBytes}
 	if !l.config.Delete {
@@ -73,45 +72,11 @@ func (l *Log) isOld(s *segment, r Retention, now time.Time) (bool, error) {
 	if r.Time < 0 {
 		return false, nil
 	}
-	newest, err := l.newest(s)
+	newest, err := l.newest(s, now)
 	if err == nil && r.Local && newest.After(now) {
-		newest, err = l.modified(s)
+		newest, err = l.modified(s, now)
 	}
 	return now.Sub(newest) > r.Time, err
-}
-
-// newest is the time of the youngest record in s.
-func (l *Log) newest(s *segment) (time.Time, error) {
-	timestamp := s.maxTimestamp
-	if s != l.active {
-		x := s.index.Load()
-		if x == nil {
-			f, err := s.file.pin()
-			if err != nil {
-				return time.Time{}, err
-			}
-			v := l.View()
-			x, err = v.indexOf(v.piece(v.segmentOf(s.base)), f)
-			s.file.unpin()
-			if err != nil {
-				return time.Time{}, err
-			}
-		}
-		timestamp = x.lastTime.Timestamp
-	}
-	if timestamp >= 0 {
-		return time.UnixMilli(timestamp), nil
-	}
-	return l.modified(s)
-}
-
-// modified is the time of the last write to s.
-func (l *Log) modified(s *segment) (time.Time, error) {
-	entry, err := l.files.fs.Stat(s.path(logSuffix))
-	if err != nil && !errors.Is(err, errGone) {
-		return time.Time{}, fmt.Errorf("segment age: %w", err)
-	}
-	return entry.ModTime, nil
 }
 
 // Roll begins a new segment, so that the present one can be compacted or dropped. Nothing happens if it is empty. ErrRefused if the

@@ -184,7 +184,7 @@ func (w *Rewrite) Finish(aborted []format.AbortedTxn) (*Replacement, error) {
 	s.abortedSum = crc32.Checksum(txns, castagnoli)
 	s.pending.Store(r)
 	s.synced = true
-	if _, err := s.file.install(w.f); err != nil {
+	if _, err := s.file.install(w.f, false); err != nil {
 		return nil, err
 	}
 	w.f = nil

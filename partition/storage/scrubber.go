@@ -52,6 +52,9 @@ func (s *Scrubber) Step(maxBytes int64) (read int64, done bool) {
 }
 
 func (s *Scrubber) check(p piece, limit int64) error {
+	if s.view.tail.write(place{p.base, p.size}) != nil {
+		return errGone // the file is incomplete, and the log's actor knows why
+	}
 	f, err := s.view.files.fs.Open(p.path(logSuffix), false)
 	if err != nil {
 		return err

@@ -23,9 +23,10 @@ type segment struct {
 	// firstTimestamp is the largest timestamp of the first batch, from which segment.ms counts; format.UnknownTimestamp until it is read.
 	firstTimestamp int64
 
-	// reserved is where the blocks end that were reserved for the file, and looked the size when Unreserve last saw it; of use only to
-	// the actor.
-	reserved, looked int64
+	// looked is the size when Unreserve last saw it. It belongs to the actor.
+	looked int64
+	// modified is nil until retention needs it.
+	modified atomic.Pointer[modification]
 
 	// journalEnd is the offset that its newest journal entry ends at; 0 if unknown. It belongs to Journal.Write.
 	journalEnd int64
@@ -37,8 +38,9 @@ type segment struct {
 	index atomic.Pointer[sparse]
 	// cold tracks which of the bytes found at Open passed their CRC; nil if all of them did.
 	cold *cold
-	// aborted is the number of entries in the .txnindex file.
-	aborted atomic.Int32
+	// aborted is the number of entries in the .txnindex file and in abortedTail, which is nil until it has had one.
+	aborted     atomic.Int32
+	abortedTail atomic.Pointer[abortedTail]
 	// abortedSum is the CRC-32C of those entries. It belongs to the actor.
 	abortedSum uint32
 	// lastAborted is at least the offset of the last marker in that file, so that whoever reads behind it need not look; 0 while nobody

@@ -48,6 +48,10 @@ func RunTogether(files env.FS, tasks []*FlushTask) error {
 
 // prepare writes what is to be synced beside the records.
 func (t *FlushTask) prepare() error {
+	if err := t.writeTail(); err != nil {
+		t.unwritten = Refusal(err)
+		return err
+	}
 	for i := range t.segments {
 		if err := t.storeIndex(&t.segments[i], false); err != nil {
 			return err

@@ -32,7 +32,11 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset >= l.end {
 		return nil
 	}
-	if err := l.installNow(); errors.Is(err, ErrRefused) {
+	err := l.writeAll()
+	if err == nil {
+		err = l.installNow()
+	}
+	if errors.Is(err, ErrRefused) {
 		return err
 	} else if err != nil {
 		return l.goOffline(fmt.Errorf("truncating to %d: %w", offset, err))
@@ -76,7 +80,7 @@ func (l *Log) syncUpTo(left []*segment, cut format.Position) error {
 		if s.synced {
 			continue
 		}
-		f, err := s.file.pin()
+		f, err := s.file.pinFile()
 		if err != nil {
 			return err
 		}
@@ -150,6 +154,7 @@ func (l *Log) truncate(all []*segment, i int, cut format.Position, offset int64)
 	l.end = max(cut.Offset, l.start)
 	l.forgetEpochsFrom(l.end)
 	l.flushed, l.flushedAt = min(l.flushed, l.end), nowhere
+	l.written = l.end
 	l.bytes = s.size
 	for _, s := range l.rolled {
 		l.bytes += s.size
@@ -221,7 +226,13 @@ func (l *Log) shorten(old *segment, cut format.Position) (*segment, sparse, erro
 	if s.size > 0 {
 		s.firstTimestamp = old.firstTimestamp
 	}
-	f, err := s.file.pin()
+	if buffer := s.file.tail.Load(); buffer != nil {
+		buffer.Reset(s.size)
+		buffer.directEnd.Store(0)
+		buffer.unreadEnd.Store(0)
+	}
+	s.file.reserved.Store(0)
+	f, err := s.file.pinFile()
 	if err != nil {
 		return nil, sparse{}, err
 	}
@@ -300,6 +311,7 @@ func (l *Log) Restart(offset int64, producers []byte) error {
 // restart does what lower has announced.
 func (l *Log) restart(offset int64) error {
 	l.invalidate()
+	l.tail.abandon()
 	for _, s := range append(l.all(), l.doomed...) {
 		s.file.remove()
 		if err := l.removeSegment(s.base); err != nil {

@@ -44,6 +44,18 @@ func (l *Log) segmentAt(offset int64) *segment {
 }
 
 func (l *Log) appendAborted(s *segment, t format.AbortedTxn) error {
+	if l.tail == nil {
+		return l.writeAborted(s, t)
+	}
+	if s.aborted.Load() == 0 || s.lastAborted.Load() < t.LastOffset {
+		entry := t.AppendTo(nil)
+		s.appendAborted(entry)
+		l.countAborted(s, t, entry)
+	}
+	return nil
+}
+
+func (l *Log) writeAborted(s *segment, t format.AbortedTxn) error {
 	name := s.path(txnIndexSuffix)
 	f, err := openOrCreate(l.files.fs, name)
 	if err != nil {
@@ -65,13 +77,17 @@ func (l *Log) appendAborted(s *segment, t format.AbortedTxn) error {
 	if _, err := f.WriteAt(entry, count*format.AbortedSize); err != nil {
 		return fmt.Errorf("writing %q: %w", name, err)
 	}
+	l.countAborted(s, t, entry)
+	return nil
+}
+
+func (l *Log) countAborted(s *segment, t format.AbortedTxn, entry []byte) {
 	if s.aborted.Add(1) == 1 {
 		l.dirChanges++
 	}
 	s.abortedSum = crc32.Update(s.abortedSum, castagnoli, entry)
 	s.lastAborted.Store(t.LastOffset)
 	l.abortedDirty = append(l.abortedDirty, s)
-	return nil
 }
 
 // syncAborted makes the index of s durable.
@@ -95,6 +111,9 @@ func (s *segment) syncAborted() error {
 func (l *Log) RebuildAborted(from int64, txns []format.AbortedTxn) error {
 	if l.failure != nil {
 		return l.failure
+	}
+	if err := l.writeAll(); err != nil {
+		return err
 	}
 	for _, s := range l.all() {
 		if s.next <= from || s.aborted.Load() == 0 {
@@ -130,6 +149,8 @@ func (s *segment) abortedBefore(end int64) (n int32, err error) {
 func (l *Log) cutAborted(s *segment, n int32) error {
 	s.aborted.Store(n)
 	s.abortedSum = 0
+	s.abortedTail.Store(nil)
+	s.lastAborted.Store(0)
 	f, err := l.files.fs.Open(s.path(txnIndexSuffix), true)
 	if errors.Is(err, fs.ErrNotExist) && n == 0 {
 		return nil
@@ -157,7 +178,7 @@ func (s *segment) readAborted() ([]format.AbortedTxn, error) {
 		return r.aborted, nil
 	}
 	name := s.path(txnIndexSuffix)
-	b, err := ReadFile(s.file.files.fs, name)
+	b, err := s.abortedBytes()
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -31,7 +32,11 @@ func (l *Log) TxnIndexCheckpoint() func() error {
 	if sum == sh.txnSumsWritten.Load() {
 		return nil
 	}
+	dirty, truncations := slices.Clone(l.abortedDirty), l.truncations.Load()
 	return func() error {
+		if err := sh.storeAborted(dirty, truncations); err != nil {
+			return err
+		}
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
 		if sh.deleted.Load() {

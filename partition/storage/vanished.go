@@ -11,7 +11,7 @@ import (
 // Appends through an open descriptor would still succeed. Other errors are left to reads and writes. Blocks.
 func (v *View) CheckActive() error {
 	s := v.active
-	if s == nil || s.pending.Load() != nil {
+	if s == nil || s.pending.Load() != nil || s.file.absent.Load() {
 		return nil
 	}
 	_, err := v.files.fs.Stat(s.path(logSuffix))

@@ -70,7 +70,7 @@ func (s *syncState) fullSteps() int64 { return s.appended.Load() / writebackStep
 
 // WriteBehind returns the work of writing back the segments of journaled tasks that have a full step of dirty bytes, or
 // nil. Otherwise a commit that is too large for the journal would sync everything since the last drain. The next sync
-// of a segment reports any error.
+// of a segment reports any error. For a log with a tail, Tail.Spill does this.
 func WriteBehind(tasks []*FlushTask) (work func()) {
 	var due []*segment
 	for _, t := range tasks {
@@ -85,7 +85,7 @@ func WriteBehind(tasks []*FlushTask) (work func()) {
 	return func() {
 		var p pacer
 		for _, s := range due {
-			_ = p.writeUpTo(s, s.file.syncs.fullSteps()) // syncState keeps it
+			_ = p.writeUpTo(s.file, s.file.syncs.fullSteps()) // syncState keeps it
 		}
 	}
 }
@@ -105,7 +105,7 @@ func (p *pacer) step() int64 {
 }
 
 // writeBack sends what s holds now.
-func (p *pacer) writeBack(s *segment) error { return p.writeUpTo(s, s.file.syncs.appended.Load()) }
+func (p *pacer) writeBack(s *segment) error { return p.writeUpTo(s.file, s.file.syncs.appended.Load()) }
 
 // catchUp is writeBack, repeated a few times while appends leave more than a step for the sync to queue at once.
 func (p *pacer) catchUp(s *segment) error {
@@ -116,15 +116,15 @@ func (p *pacer) catchUp(s *segment) error {
 	return err
 }
 
-// writeUpTo sends s up to the byte end. It skips a file that is closed or does not support that.
-func (p *pacer) writeUpTo(s *segment, end int64) error {
-	open, _ := s.file.pinOpen()
+// writeUpTo sends x up to the byte end. It skips a file that is closed or does not support that.
+func (p *pacer) writeUpTo(x *file, end int64) error {
+	open, _ := x.pinOpen()
 	if open == nil {
 		return nil
 	}
-	defer s.file.unpin()
+	defer x.unpin()
 	f, ok := open.(env.WritebackFile)
-	state := &s.file.syncs
+	state := &x.syncs
 	for ok {
 		from, step := state.submitted.Load(), p.step()
 		to := min(end, (from/step+1)*step)
@@ -138,7 +138,7 @@ func (p *pacer) writeUpTo(s *segment, end int64) error {
 		}
 		err := state.do(to, func() error { return f.Writeback(from, to-from, wait) })
 		if ok = err == nil; !ok && !errors.Is(err, env.ErrUnsupported) {
-			return fmt.Errorf("writing back %q: %w", s.path(logSuffix), err)
+			return fmt.Errorf("writing back %q: %w", x.name(), err)
 		}
 	}
 	state.submitted.Store(end) // left to the sync

@@ -32,8 +32,8 @@ func (s serials) addFrom(b []byte) {
 	}
 }
 
-// onDisks returns the records in the segments of some nodes, set aside or not. A node that is not ready, or whose
-// disk is full, also has what its flush journals have yet to replay.
+// onDisks returns the records in the segments of some nodes, set aside or not, and in their journaled tails. A node
+// that is not ready, or whose disk is full, also has what its flush journals have yet to replay.
 func (c *combined) onDisks(nodes []*node) serials {
 	found := serials{}
 	for _, n := range nodes {
@@ -46,6 +46,7 @@ func (c *combined) onDisks(nodes []*node) serials {
 		}) {
 			found.addFrom(b)
 		}
+		found.addFrom(c.journaledTails(n))
 		for dir := range strings.SplitSeq(c.plan.LogDirs, ",") {
 			_, err := n.host.Disk.Inspect(".").Stat(dir[1:])
 			if err == nil && (!n.ready() || n.host.Disk.Capacity > 0) {

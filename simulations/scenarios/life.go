@@ -49,7 +49,7 @@ func startLife(n *node, p *sim.Process, server check.Server) *life {
 		node: n, server: server, process: p, memory: wire.NewMemory(64 << 20), injected: n.host.Disk.Injected, highest: map[protocol.TopicPartition]int64{},
 		traced: map[protocol.TopicPartition]*partition.View{},
 	}
-	p.Check = l.checkStep
+	p.Check, p.TurnsMustNotBlock = l.checkStep, true
 	settings, err := config.NewBroker(config.Values{Static: n.settings()})
 	if err != nil {
 		r.world.Fail("settings: %v", err)
@@ -58,6 +58,7 @@ func startLife(n *node, p *sim.Process, server check.Server) *life {
 	c := broker.Config{
 		Settings: settings, Version: "simulated", Logger: p.Logger(func(m string) { r.count("log: " + m) }), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure,
 		OnDeliver: p.OnDeliver, AdjustLog: r.adjustLog, JournalSize: journalSize, Ready: func() { l.ready = true }, Failed: l.failed,
+		SizeScale: r.plan.WritePath.Scale,
 	}
 	r.connectBucket(p, &c)
 	if r.configure != nil {
@@ -166,9 +167,9 @@ func (l *life) close(stopped *bool) {
 	})
 }
 
-// leave waits for the last actor and ends the process.
+// leave waits for the last actor and its offloaded work, and ends the process.
 func (l *life) leave(clean bool, stopped *bool) {
-	if l.broker.System().Stats().Actors > 0 {
+	if l.broker.System().Stats().Actors > 0 || l.process.Working() {
 		l.process.After(time.Millisecond, func() { l.leave(clean, stopped) })
 		return
 	}

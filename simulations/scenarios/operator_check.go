@@ -56,7 +56,7 @@ func (o *operator) leader(key protocol.TopicPartition) (latest *node) {
 }
 
 // checkCopies requires an intact copy of each record in some file. No fault touches all copies, so the cluster has
-// destroyed a record that has none. A flush journal counts only until the node has opened its logs.
+// destroyed a record that has none. Once the node has opened its logs, a flush journal counts only for their tails.
 func (o *operator) checkCopies() {
 	disks := []diskFiles{o.bucketFiles()}
 	for _, n := range o.nodes {
@@ -66,7 +66,7 @@ func (o *operator) checkCopies() {
 				return ""
 			}
 			return name
-		}))
+		}), diskFiles{"tails": o.journaledTails(n)})
 	}
 	for _, t := range o.topics {
 		for _, r := range t.records {

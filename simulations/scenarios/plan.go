@@ -68,6 +68,8 @@ type Plan struct {
 	Leisurely bool
 	// JournalPause makes the journal pause between frames, which by default it does only under more load.
 	JournalPause bool
+	// WritePath is how segments are written. If it is zero, the run draws one.
+	WritePath WritePath
 	// Tiering, if set, gives the nodes an object store.
 	Tiering *Tiering
 	// NoErrors says that nothing is broken, so that an error answered is a violation.

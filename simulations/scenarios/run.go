@@ -127,6 +127,9 @@ func RunPlan(seed uint64, plan Plan, trace io.Writer) *Result {
 }
 
 func newRun(seed uint64, plan Plan, trace io.Writer) *run {
+	if plan.WritePath == (WritePath{}) {
+		plan.WritePath = drawWritePath(seed)
+	}
 	w := sim.NewWorld(seed, trace)
 	r := &run{
 		world: w, net: w.NewNetwork(), plan: plan, crypto: w.Stream("crypto"),

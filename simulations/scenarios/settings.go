@@ -30,6 +30,7 @@ func (n *node) settings() []protocol.ConfigEntry {
 	if plan.JournalPause {
 		entries = append(entries, protocol.ConfigEntry{Key: "log.journal.interval.ms", Value: "3"})
 	}
+	entries = append(entries, plan.WritePath.settings()...)
 	if plan.Nodes > 1 {
 		entries = append(entries, n.peerSettings()...)
 	}

@@ -73,6 +73,10 @@ var sometimesAlone = []string{
 
 	"log: truncated an incomplete write at the end of a log", "log: truncated an incomplete write at the end of the metadata log", "log: taking log offline", "log: partitions are offline",
 	"log: flush postponed: the disk is full", "log: cannot write checkpoint",
+
+	"sometimes: storage: the disk refuses a tail", "sometimes: storage: a direct write replaces a partial block",
+	"sometimes: partition: a replica waits for memory", "sometimes: partition: tails are written to free memory",
+	"sometimes: flushing: a commit is too large for the journal",
 }
 
 // sometimesTogether are the counters of invariant.Sometimes in what only several nodes do, and how those come to it.

@@ -153,6 +153,7 @@ func (r *storageRun) open(files env.FS) bool {
 		return false
 	}
 	r.w.Trace.Printf("recovered %+v", found)
+	r.drawTail(files)
 	return r.compare("recovered") && (r.commits == nil || r.commits.beginJournal())
 }
 
@@ -233,6 +234,7 @@ func (r *storageRun) excuse(format string, args ...any) bool {
 func (r *storageRun) step() {
 	l := r.log
 	before := l.EndOffset()
+	r.writeTailSometimes()
 	var err error
 	switch n := r.rng.IntN(20); {
 	case n < 9:
@@ -252,7 +254,7 @@ func (r *storageRun) step() {
 		err = l.AdvanceStart(to)
 	case n == 16 && (r.os || l.FlushedOffset() == l.EndOffset()):
 		var to int64
-		if to, err = l.Expired(r.process.Env().Clock.Now(), l.EndOffset()); err == nil && to > l.StartOffset() {
+		if to, err = r.expired(); err == nil && to > l.StartOffset() {
 			r.saved = max(r.saved, to)
 			err = l.AdvanceStart(to)
 		}

@@ -4,6 +4,8 @@ import (
 	"io"
 	"io/fs"
 	"syscall"
+
+	"github.com/troupe-broker/troupe/actors/env"
 )
 
 // file is env.File for one process. It has no descriptor: in a simulation bytes leave by copy.
@@ -84,8 +86,27 @@ func (h *file) WritevAt(bufs [][]byte, off int64) (n int64, err error) {
 	return n, err
 }
 
-// Reserve implements env.File. Reserved blocks are simulated only until the first write to a file.
-func (h *file) Reserve(_, length int64) error {
+// WriteDirect implements env.DirectFile. The bytes reach the disk's own cache, so until a Sync a power loss drops or
+// tears them like any others.
+func (h *file) WriteDirect(bufs [][]byte, off int64) (int64, error) {
+	for _, b := range bufs {
+		if off%env.BlockSize != 0 || len(b)%env.BlockSize != 0 {
+			h.f.d.world.Fail("a direct write to %s at %d has a buffer of %d bytes", h.name, off, len(b))
+		}
+	}
+	if off > h.n.cache.size && !h.f.p.dead {
+		h.f.d.world.Fail("a direct write to %s at %d leaves a hole after %d", h.name, off, h.n.cache.size)
+	}
+	return h.WritevAt(bufs, off)
+}
+
+// Reserve implements env.File. Reserved blocks are simulated only until the first write to a file. After that it
+// reports a lack of space, but holds nothing.
+func (h *file) Reserve(off, length int64) error {
+	h.f.mayBlock("fallocate", h.name)
+	if off > 0 && h.f.d.Capacity > 0 && h.fitting(int(length), off) < int(length) {
+		return syscall.ENOSPC
+	}
 	if d := h.f.d; len(h.n.cache.pages) == 0 && (d.Capacity == 0 || d.Used()+length <= d.Capacity) {
 		h.n.reserved = length
 	}
@@ -171,6 +192,7 @@ func (h *file) Size() (int64, error) { return h.n.cache.size, nil }
 
 // Close implements io.Closer.
 func (h *file) Close() error {
+	h.f.mayBlock("close", h.name)
 	h.closed = true
 	return nil
 }

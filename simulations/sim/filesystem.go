@@ -5,7 +5,9 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/troupe-broker/troupe/actors/env"
@@ -36,6 +38,7 @@ func (f *filesystem) opSized(kind Op, name string, n int, do func(n int) error) 
 	if f.p.dead {
 		return errDead
 	}
+	f.mayBlock(kind.String(), name)
 	d := f.d
 	d.Counts[kind]++
 	d.world.Trace.Event(opNames[kind], int64(n))
@@ -71,6 +74,26 @@ func (f *filesystem) opSized(kind Op, name string, n int, do func(n int) error) 
 		do(-1)
 	}
 	return f.wrap(kind, name, r.Effect.err())
+}
+
+// mayBlock fails the run if a call that can wait for a disk is made in an actor's turn.
+func (f *filesystem) mayBlock(call, name string) {
+	if f.p != nil && f.p.TurnsMustNotBlock && f.p.inTurn {
+		f.d.world.Fail("disk I/O in an actor's turn: %s %s, in %s", call, name, callers())
+	}
+}
+
+// callers names the functions that led to a call, innermost first.
+func callers() string {
+	var names []string
+	var counters [14]uintptr
+	frames := runtime.CallersFrames(counters[:runtime.Callers(4, counters[:])])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		names = append(names, path.Base(frame.Function))
+	}
+	return strings.Join(names, " < ")
 }
 
 // wrap gives an error its operation and path, as the os package does.
@@ -260,6 +283,9 @@ func (f *filesystem) SyncDir(name string) error {
 	})
 }
 
+// SupportsDirect implements env.DirectFS.
+func (f *filesystem) SupportsDirect() bool { return true }
+
 // OpenDurable implements env.FS.
 func (f *filesystem) OpenDurable(name string) (env.DurableFile, error) {
 	return env.SyncEach(f.Open(name, true))
@@ -321,6 +347,7 @@ const unbounded = 1 << 40 // bytes of a disk without a bound
 
 // Space implements env.FS.
 func (f *filesystem) Space() (available, total int64, err error) {
+	f.mayBlock("statfs", ".")
 	if f.d.Capacity == 0 {
 		return unbounded, unbounded, nil
 	}

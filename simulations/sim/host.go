@@ -88,6 +88,10 @@ type Process struct {
 	onDeath []func()
 	// Check, if set, runs after everything that the process does and survives: the step invariants.
 	Check func()
+	// TurnsMustNotBlock makes disk I/O in an actor's turn a violation.
+	TurnsMustNotBlock bool
+	inTurn            bool
+	offloaded         int // see Working
 	// running is the event at hand. With Host.Lag, names has the ID of each actor that has had a message.
 	running actors.Runnable
 	names   map[actors.Runnable]string
@@ -192,7 +196,10 @@ func (p *Process) now(run actors.Runnable) {
 		p.held = append(p.held, run)
 	default:
 		p.running = run
+		_, plain := run.(call)
+		p.inTurn = !plain
 		run.Run()
+		p.inTurn = false
 		if p.Check != nil && !p.dead {
 			p.Check()
 		}
@@ -254,8 +261,15 @@ type offload struct{ p *Process }
 
 // Run makes the work an event of its own, later.
 func (o offload) Run(work func()) {
-	o.p.After(o.p.Host.work.Exp(o.p.Host.Timing.Work), work)
+	o.p.offloaded++
+	o.p.After(o.p.Host.work.Exp(o.p.Host.Timing.Work), func() {
+		o.p.offloaded--
+		work()
+	})
 }
+
+// Working reports whether offloaded work has yet to run. A clean stop waits for it.
+func (p *Process) Working() bool { return p.offloaded > 0 }
 
 type clock struct{ p *Process }
 

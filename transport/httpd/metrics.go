@@ -81,6 +81,7 @@ type Metrics struct {
 	shrinks  prometheus.Counter
 	expands  prometheus.Counter
 	services serviceMetrics
+	tails    tailMetrics
 }
 
 // NewMetrics registers everything; nothing is computed before a scrape.
@@ -105,6 +106,7 @@ func NewMetrics(s Sources) *Metrics {
 		s.Disks[i] = d.timely()
 	}
 	m.registry.MustRegister(m.fsync, m.failed, m.cleaned, m.rounds, m.dirty, m.damaged, m.repaired, m.shrinks, m.expands, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector{s})
+	m.tails = newTailMetrics(m.registry, s.Disks)
 	m.services = newServiceMetrics(m.registry)
 	m.single.MustRegister(single{s})
 	for _, d := range s.Disks {

@@ -18,6 +18,7 @@ import (
 
 const (
 	memoryLimitKey = "memory.limit.bytes"
+	tailMemoryKey  = "log.tail.memory.bytes"
 	memoryLimitMin = 64 << 20
 )
 
@@ -27,6 +28,7 @@ var memoryBudgets = []struct {
 	divisor, usual int64
 }{
 	{"queued.max.request.bytes", 4, 1 << 30},
+	{tailMemoryKey, 8, 256 << 20},
 	{"log.cleaner.dedupe.buffer.size", 16, 128 << 20},
 	{"group.coordinator.max.member.bytes", 16, 128 << 20},
 }
@@ -44,11 +46,16 @@ func limitMemory(settings *config.Broker, log *slog.Logger) (*config.Broker, err
 	if limit < 0 || limit == math.MaxInt64 {
 		return settings, nil
 	}
+	settings, err := withMemoryBudgets(settings, limit, log)
+	if err != nil {
+		return nil, err
+	}
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(limit / 10 * 7) // the rest is for the binary, socket buffers and the page cache
+		// The rest is for the binary, socket buffers and the page cache. Most of the tails are outside the Go heap.
+		debug.SetMemoryLimit(limit/10*7 - min(settings.Int(tailMemoryKey), limit/2))
 	}
 	log.Info("memory budgets follow the memory limit", slog.Int64(memoryLimitKey, limit))
-	return withMemoryBudgets(settings, limit, log)
+	return settings, nil
 }
 
 // detectMemoryLimit returns the lower of the cgroup's limit and GOMEMLIMIT, or math.MaxInt64 without either.
