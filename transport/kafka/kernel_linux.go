@@ -99,6 +99,9 @@ func (k *kernelConn) writeMore(b []byte) error {
 // sendFile sends the range by sendfile, at its own offset: the file's position is shared and stays untouched. sent is false if it
 // cannot be done this way, and then nothing was sent.
 func (k *kernelConn) sendFile(c *conn, r wire.Range) (sent bool, err error) {
+	if tail, ok := r.File.(env.TailedFile); ok && k.raw != nil {
+		return true, k.sendTail(c, tail, r)
+	}
 	file, ok := r.File.(env.Descriptor)
 	if !ok || k.raw == nil {
 		return false, nil
