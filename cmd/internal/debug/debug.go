@@ -62,7 +62,10 @@ func (d *Dumped) problem(format string, args ...any) {
 }
 
 // dumpOptions say how much of a file to show.
-type dumpOptions struct{ records, brief bool }
+type dumpOptions struct {
+	records, brief bool
+	journals       journals
+}
 
 func logDump(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
@@ -73,7 +76,7 @@ func logDump(a *shell.App) *cobra.Command {
 			"A segment that a broker is writing may show a torn tail; that is not corruption. The exit code is 4\n" +
 			"if a check fails.",
 	}
-	var o dumpOptions
+	o := dumpOptions{journals: journals{}}
 	cmd.Flags().BoolVar(&o.records, "records", false, "show the records of every batch")
 	cmd.Flags().BoolVar(&o.brief, "brief", false, "show only a line for every file, and problems")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (dumps, error) {

@@ -36,7 +36,7 @@ type DirRow struct {
 	Bytes     int64  `json:"bytes" doc:"of all files"`
 	Segments  int    `json:"segments"`
 	Start     int64  `json:"log_start" doc:"from the log start checkpoint and the first segment; -1 without segments"`
-	End       int64  `json:"log_end" doc:"after the last complete batch in the files; the flush journal may hold more after a crash"`
+	End       int64  `json:"log_end" doc:"after the last complete batch in the files or the flush journal"`
 }
 
 type dirRows []DirRow
@@ -179,13 +179,14 @@ func listDir(dir string, topics map[protocol.TopicID]string) (out dirRows, err e
 	if err != nil {
 		return nil, err
 	}
+	journal := journals{}
 	for _, e := range entries {
 		if !e.IsDir || e.Name == "lost+found" || e.Name == cluster.MetadataDir {
 			continue
 		}
 		row, tp := identifyDir(files, e.Name, topics)
 		row.Path = filepath.Join(dir, e.Name)
-		if err := row.measure(starts[tp]); err != nil {
+		if err := row.measure(starts[tp], journal); err != nil {
 			return out, err
 		}
 		out = append(out, row)
@@ -225,7 +226,7 @@ func identifyDir(files env.FS, name string, topics map[protocol.TopicID]string) 
 }
 
 // measure reads sizes and offsets from the files. saved is the log start by the checkpoint.
-func (r *DirRow) measure(saved int64) error {
+func (r *DirRow) measure(saved int64, journal journals) error {
 	entries, err := os.ReadDir(r.Path)
 	if err != nil {
 		return err
@@ -260,8 +261,12 @@ func (r *DirRow) measure(saved int64) error {
 	for {
 		b, _, err := s.next()
 		if err != nil { // the end, or what is no batch
-			return nil
+			break
 		}
 		r.End = b.NextOffset()
 	}
+	if batches, _ := journal.after(last, r.End); len(batches) > 0 { // log dump tells what cannot be read
+		r.End = batches[len(batches)-1].NextOffset()
+	}
+	return nil
 }

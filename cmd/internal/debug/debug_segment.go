@@ -29,6 +29,7 @@ type batchDump struct {
 	Sequence    int32               `json:"base_sequence"`
 	Txn         bool                `json:"transactional,omitempty"`
 	Control     string              `json:"control,omitempty" doc:"commit, abort or other"`
+	Journaled   bool                `json:"journaled,omitempty" doc:"read from the flush journal"`
 	CRC         string              `json:"crc"`
 	Content     []recordjson.Record `json:"content,omitempty" doc:"the records, with --records"`
 }
@@ -58,6 +59,9 @@ func (b batchDump) row() []string {
 	}
 	if b.Control != "" {
 		marks = append(marks, b.Control)
+	}
+	if b.Journaled {
+		marks = append(marks, "journal")
 	}
 	if b.AppendTime {
 		marks = append(marks, "append-time")
@@ -145,32 +149,44 @@ func (d *Dumped) readLog(o dumpOptions) error {
 	check := segmentCheck{next: baseOf(d.File), epoch: -1}
 	var decoder record.Decoder
 	var records int64
-	for {
-		b, pos, err := s.next()
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			d.problem("at byte %d: %v, %d bytes left", pos, err, s.size-pos)
-			break
-		}
+	add := func(b record.Batch, pos int64, journaled bool) {
 		check.batch(d, b, pos, &decoder)
 		records += int64(b.NumRecords())
 		if isMetadata(d.File) {
 			d.metadataOf(b, &decoder)
 		}
 		if o.brief {
-			continue
+			return
 		}
 		shown := batchOf(b, pos)
+		shown.Journaled = journaled
 		if o.records {
 			shown.Content = recordsOf(b, &decoder)
 		}
 		d.Batches = append(d.Batches, shown)
 	}
+	b, pos, stop := s.next()
+	for ; stop == nil; b, pos, stop = s.next() {
+		add(b, pos, false)
+	}
+	journaled, unread := o.journals.after(d.File, check.next)
+	// A direct write ends at a block boundary, within a batch.
+	continued := len(journaled) > 0 && s.size-pos < int64(len(journaled[0]))
+	if stop != io.EOF && !continued {
+		d.problem("at byte %d: %v, %d bytes left", pos, stop, s.size-pos)
+	}
+	for _, b := range journaled {
+		add(b, pos, true)
+		pos += int64(len(b))
+	}
 	d.Summary = fmt.Sprintf("%s in %d batches", display.Count(int(records), "record"), check.batches)
 	if check.batches > 0 {
 		d.Summary += fmt.Sprintf(", offsets %d to %d", check.first, check.next-1)
+	}
+	if unread != nil {
+		d.Summary += fmt.Sprintf("; the newest may be missing: %v", unread)
+	} else if len(journaled) > 0 {
+		d.Summary += fmt.Sprintf("; from offset %d in the flush journal", journaled[0].BaseOffset())
 	}
 	return nil
 }
