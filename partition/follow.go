@@ -97,6 +97,9 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 	if a.machine.Leads() || m.LeaderEpoch != before || admitted || a.copyPause > 0 && needed && a.machine.Dispensable() { // what it still cannot take need not wait for it now
 		a.follow(ctx)
 	}
+	if err := a.log.Tail().Err(); err != nil && needed {
+		a.giveWay(ctx, err) // producers need not wait for the next attempt to write
+	}
 }
 
 // take gives the replica its role.
