@@ -44,7 +44,7 @@ func TestMutationsAreKilled(t *testing.T) {
 			}
 			k, recorded := kills[e.Name]
 			if !recorded || len(k.violations(t, e.Mutation)) == 0 {
-				kills[e.Name] = searchKill(t, e.Mutation)
+				kills[e.Name] = searchKill(t, e.Mutation, k)
 				if os.Getenv("TROUPE_RECORD") != "" {
 					writeKills(t, kills)
 				}
@@ -61,7 +61,15 @@ func TestMutationsAreKilled(t *testing.T) {
 	}
 }
 
-func searchKill(t *testing.T, m mutation.Mutation) (k killingSeed) {
+// searchKill begins with the scenario that killed the mutation before, if any. A high seed means that kills are rare.
+func searchKill(t *testing.T, m mutation.Mutation, former killingSeed) (k killingSeed) {
+	k = killingSeed{scenario: former.scenario}
+	for k.seed = 1; k.scenario != "" && k.seed <= 60+3*former.seed; k.seed++ {
+		if len(k.violations(t, m)) > 0 && len(k.violations(t, mutation.None)) == 0 {
+			t.Logf("no recorded seed kills it; %s seed %d does", k.scenario, k.seed)
+			return k
+		}
+	}
 	found := Kill(m, 30)
 	if found.By == "" {
 		t.Fatalf("survived %d runs: %s", found.Seeds, mutation.Table[m-1].Bug)
