@@ -127,12 +127,26 @@ func (d *deployment) readThrough(last *kgo.Record, opts ...kgo.Opt) (out []*kgo.
 	return out
 }
 
+// describeRuns shows where the offsets jump or the producer changes, which tells a repeated read from a repeated write.
+func describeRuns(records []*kgo.Record) string {
+	var runs strings.Builder
+	last := &kgo.Record{Offset: -2}
+	for _, r := range records {
+		if r.Offset != last.Offset+1 || r.ProducerID != last.ProducerID || r.ProducerEpoch != last.ProducerEpoch {
+			fmt.Fprintf(&runs, "offset %d: producer %d, producer epoch %d, leader epoch %d, timestamp %d\n",
+				r.Offset, r.ProducerID, r.ProducerEpoch, r.LeaderEpoch, r.Timestamp.UnixMilli())
+		}
+		last = r
+	}
+	return runs.String()
+}
+
 // expect fails unless a partition has exactly these records.
 func (d *deployment) expect(want []*kgo.Record, opts ...kgo.Opt) {
 	d.t.Helper()
 	got := d.readThrough(want[len(want)-1], opts...)
 	if len(got) != len(want) {
-		d.t.Fatalf("%s has %d records, want %d", want[0].Topic, len(got), len(want))
+		d.t.Fatalf("%s has %d records, want %d:\n%s", want[0].Topic, len(got), len(want), describeRuns(got))
 	}
 	describe := func(r *kgo.Record) string {
 		return fmt.Sprintf("offset %d, timestamp %d, key %#v, headers %#v, value %.40q (null: %t)",
