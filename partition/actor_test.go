@@ -393,15 +393,32 @@ func TestIdleProducersAreForgottenByTheSettingInForce(t *testing.T) {
 	s := newStage(t, diskConfig())
 	m, _ := s.message(1, producing{pid: 4})
 	s.flush(s.turn(m))
-	s.expiry = math.MaxInt64                                 // its batch is of 1970
-	s.turn(housekeep{retain: true}, housekeep{retain: true}) // the first only sees that it was in use
+	s.expiry = math.MaxInt64        // its batch is of 1970
+	s.turn(housekeep{retain: true}) // this only sees that it was in use
+	s.Advance(expiryPause)
+	s.turn(housekeep{retain: true})
 	if s.actor.producers.Len() != 1 {
 		t.Fatal("forgotten too early")
 	}
 	s.expiry = time.Hour
+	s.Advance(expiryPause)
 	s.turn(housekeep{retain: true})
 	if s.actor.producers.Len() != 0 {
 		t.Error("still known")
+	}
+}
+
+func TestRetryOfOldRecordsIsRecognizedDespiteFrequentRetentionChecks(t *testing.T) {
+	s := newStage(t, diskConfig())
+	s.expiry = time.Hour
+	first, _ := s.message(1, producing{pid: 4}) // its timestamp is of 1970
+	s.flush(s.turn(first))
+	for range 120 {
+		s.Advance(time.Second)
+		s.turn(housekeep{retain: true})
+	}
+	if s.actor.producers.Len() != 1 {
+		t.Error("the producer is forgotten within its delivery timeout")
 	}
 }
 

@@ -22,6 +22,8 @@ import (
 const (
 	// flushRetry is how long a flush waits that found the disk full.
 	flushRetry = time.Second
+	// expiryPause is twice the default delivery.timeout.ms, and less than the default log.retention.check.interval.ms.
+	expiryPause = 4 * time.Minute
 	// flushBytesOS is what durability=os appends, in bytes, before it flushes in the background: what a start may have to scan. A log
 	// with larger segments flushes a segment at a time, as Kafka does.
 	flushBytesOS = 1 << 30
@@ -62,6 +64,8 @@ type keeper struct {
 	writing    bool          // a writeTail is with the flusher
 	writeAt    time.Duration // monotonic: a refused one is repeated; 0 for none
 	readingAge bool          // retention waits for ageRead
+
+	expiredAt time.Duration // monotonic: the last expiry of producers; 0 for none
 
 	snapshotBytes int64 // appended since the last producer snapshot: what a start has to replay
 	snapshotAt    int64 // offset of the newest producer snapshot on the disk; -1 if there is none
@@ -244,11 +248,22 @@ func (k *keeper) touch(ctx *actors.Context) {
 	}
 }
 
+// expireProducers forgets idle producers. One whose records have old timestamps lasts only from one expiry to the next,
+// so these must be far enough apart to recognize a retry, however often retention is checked.
+func (k *keeper) expireProducers(ctx *actors.Context) {
+	after := k.producerExpiry()
+	if k.expiredAt != 0 && ctx.Mono()-k.expiredAt < min(after, expiryPause) {
+		return
+	}
+	k.expiredAt = ctx.Mono()
+	k.producers.Expire(ctx.Now().UnixMilli(), after)
+}
+
 // housekeep does what is due now and then, where hw is the high watermark. It is answered with the position for the checkpoint, after the
 // flush if there is one.
 func (k *keeper) housekeep(ctx *actors.Context, m housekeep, hw int64) error {
 	if m.retain {
-		k.producers.Expire(ctx.Now().UnixMilli(), k.producerExpiry())
+		k.expireProducers(ctx)
 		if err := k.retain(ctx, hw); err != nil {
 			return err
 		}
