@@ -10,7 +10,7 @@ import (
 // waitersMax bounds the readers that wait at one Handle, because Publish visits every slot. Others wait in the actor.
 const waitersMax = 16
 
-// waiters are the slots of one Handle. Whoever empties a slot decides whether its reader is woken.
+// waiters holds the waiting readers of one Handle. The goroutine that clears a slot decides whether to wake its reader.
 type waiters [waitersMax]atomic.Pointer[Waiter]
 
 // Waiter is a reader that waits for the next records of a partition. It is immutable once it is in its slot.
