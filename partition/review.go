@@ -171,8 +171,12 @@ func (r *reviewer) list(ctx *actors.Context) {
 	var found []*heldCopy
 	now := ctx.Mono()
 	r.stale = false
+	requests := slices.Clone(r.requests)
 	r.offload(ctx, func() (failure error) {
 		for _, d := range r.config.Dirs {
+			for _, m := range requests {
+				m.readTopicNames(d) // first, so that a log that moves meanwhile is among the copies
+			}
 			copies, err := storage.SetAsideCopies(d.FS)
 			failure = errors.Join(failure, err)
 			for _, c := range copies {

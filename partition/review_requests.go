@@ -75,6 +75,28 @@ func (r *reviewer) topicName(c *heldCopy) string {
 	return cmp.Or(r.placement(c.Partition).TopicName, c.TopicName, c.Partition.Topic.String())
 }
 
+// readTopicNames names the retiring logs of a directory, whose topics the metadata may have lost. Blocks.
+func (m *SetAsideRequest) readTopicNames(d Dir) {
+	for i, s := range m.retiring {
+		if s.Dir != d.Name {
+			continue
+		}
+		if stored, err := storage.ReadPartitionMetadata(d.FS, storage.DirName(s.Partition)); err == nil {
+			m.retiring[i].TopicName = stored.TopicName
+		}
+	}
+}
+
+func (r *reviewer) retiringTopicName(s SetAside) string {
+	name := cmp.Or(r.placement(s.Partition).TopicName, s.TopicName)
+	for _, c := range r.copies {
+		if c.Partition.Topic == s.Partition.Topic {
+			name = cmp.Or(name, c.TopicName)
+		}
+	}
+	return cmp.Or(name, s.Partition.Topic.String())
+}
+
 func (r *reviewer) describe(now time.Duration) (out []SetAside) {
 	for _, c := range r.copies {
 		at := r.placement(c.Partition)
@@ -110,7 +132,7 @@ func (r *reviewer) serve(ctx *actors.Context) {
 	case m.Action == ListSetAside:
 		out.Copies = r.describe(ctx.Mono())
 		for _, s := range m.retiring {
-			s.TopicName = cmp.Or(r.placement(s.Partition).TopicName, s.Partition.Topic.String())
+			s.TopicName = r.retiringTopicName(s)
 			out.Copies = append(out.Copies, s)
 		}
 		respond(ctx, r.unreadable)
