@@ -16,6 +16,9 @@ import (
 // repullPause is the backoff after a failed request.
 const repullPause = 50 * time.Millisecond
 
+// memorySharesMin is the least number of parts that PullerConfig.MemoryBytes is divided into.
+const memorySharesMin = 4
+
 // PullerConfig is what the followers of a node need of the others.
 type PullerConfig struct {
 	Node        protocol.NodeID
@@ -27,6 +30,8 @@ type PullerConfig struct {
 	Rate func() int64
 	// Pipelined reports whether the feature level allows a protocol.PullCredit; nil: it does not.
 	Pipelined func() bool
+	// MemoryBytes is shared by the leader nodes, for fetched records that wait for the disk. 0 means no common bound.
+	MemoryBytes int64
 }
 
 // NewPuller is the actor that fetches for all followers on a node. It has one session with each leader node, in which
@@ -162,6 +167,9 @@ func (p *puller) EndTurn(ctx *actors.Context) {
 	exceeded := p.throttle.Exceeded(ctx.Mono())
 	for _, e := range p.streams {
 		s := e.of
+		if p.MemoryBytes > 0 {
+			s.window.Limit(p.MemoryBytes / int64(max(len(p.streams), memorySharesMin)))
+		}
 		for p.due(ctx, s, exceeded) {
 			if !p.pull(ctx, s, exceeded) {
 				break

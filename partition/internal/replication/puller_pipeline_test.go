@@ -207,3 +207,22 @@ func TestAThrottleLimitsTheWindowOfLaggingReplicas(t *testing.T) {
 		}
 	}
 }
+
+func TestFetchedRecordsFitIntoLittleMemory(t *testing.T) {
+	const share = 8 << 20
+	p := newPipeline(t, PullerConfig{MemoryBytes: memorySharesMin * share})
+	p.value = strings.Repeat("v", share-1<<20)
+	p.deliver(p.response(0))
+	if credit := p.latest().Credit.Bytes; credit > 1<<20 {
+		t.Errorf("a credit of %d bytes with 1 MiB left", credit)
+	}
+	last := p.latest()
+	p.deliver(p.response(1))
+	if p.latest() != last {
+		t.Error("a request was sent although the memory is full")
+	}
+	p.progress(2, 2)
+	if p.latest() == last {
+		t.Error("no request was sent after the flush")
+	}
+}

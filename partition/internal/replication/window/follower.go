@@ -1,6 +1,7 @@
 package window
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -15,6 +16,8 @@ const (
 	InFlightBytesMax = windowBytesMax + ResponseBytesMax
 	// UnsettledBytesMax bounds the unsettled records from one leader node. At the bound no request is sent.
 	UnsettledBytesMax = 64 << 20
+	// With little memory the bound is lower, down to unsettledBytesMin: see Follower.Limit.
+	unsettledBytesMin = 2 * ResponseBytesMax
 	// BehindBytesMax bounds the unsettled records up to which lagging replicas get more, because producers wait behind
 	// them at the disk. At 120 MB/s, four times as much doubled that wait, and the replicas caught up no sooner.
 	BehindBytesMax = 4 << 20
@@ -43,6 +46,7 @@ type Follower struct {
 	sent        Sequence  // of the latest request
 	pipelines   bool      // the leader has shown in this session that it understands credits
 	unsettled   int       // bytes
+	limit       int       // of unsettled; 0 means UnsettledBytesMax
 
 	behindBytes int           // as granted last
 	owesCredit  bool          // records have arrived since the latest request
@@ -69,7 +73,14 @@ type Grant struct {
 func (f *Follower) Next() Sequence { return f.sent + 1 }
 
 // Full reports whether no request may be sent until more records are settled.
-func (f *Follower) Full() bool { return f.unsettled >= UnsettledBytesMax }
+func (f *Follower) Full() bool { return f.unsettled >= f.unsettledMax() }
+
+// Limit fits the unsettled records into so many bytes of memory, as far as that leaves room for two responses.
+func (f *Follower) Limit(bytes int64) {
+	f.limit = int(min(max(bytes, unsettledBytesMin), UnsettledBytesMax))
+}
+
+func (f *Follower) unsettledMax() int { return cmp.Or(f.limit, UnsettledBytesMax) }
 
 // Due reports whether the leader needs another request. If the caller has nothing to report, that request may wait
 // until the returned time.
@@ -98,7 +109,7 @@ func (f *Follower) Grant() Grant {
 	}
 	g.Timeout = RequestWait + longTransitMax
 	g.Credit.Outstanding = len(f.outstanding)
-	g.Credit.Bytes = min(f.link.windowBytes+ResponseBytesMax, UnsettledBytesMax-f.unsettled)
+	g.Credit.Bytes = min(f.link.windowBytes+ResponseBytesMax, f.unsettledMax()-f.unsettled)
 	if len(f.outstanding) < g.Credit.Depth/2 {
 		g.Wait /= 2 // so that the requests of an idle link do not all expire together
 	}
@@ -177,7 +188,7 @@ func (f *Follower) pace() (depth int, interval time.Duration) {
 func (f *Follower) behindRoom() int {
 	room := BehindBytesMax - f.unsettled
 	if f.long() {
-		room = min(room+f.link.windowBytes/windowGain, f.link.windowBytes)
+		room = min(room+f.link.windowBytes/windowGain, f.link.windowBytes, f.unsettledMax()/2)
 	}
 	return max(room, 0)
 }
