@@ -88,7 +88,7 @@ func (b *Buffer) extend(at, bytes int64) *Lease {
 		}
 	}
 	for covered < b.filling {
-		c := p.allocate(max(bytes, (b.end-b.written)/2, (b.end-b.start)/4))
+		c := p.allocate(max(bytes*3/2, (b.end-b.written)/2, (b.end-b.start)/4))
 		c.pos, c.owner = covered, b
 		b.chunks = append(b.chunks, c)
 		b.account.dirty.Add(c.size())

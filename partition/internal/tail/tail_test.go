@@ -2,6 +2,7 @@ package tail
 
 import (
 	"bytes"
+	"maps"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -125,5 +126,33 @@ func TestBusyLogsWaitFirstAndOtherDirectoriesNever(t *testing.T) {
 	m.append(source, 1<<20)
 	if hung.Admits(0) || !healthy.Admits(lightBytes+1) {
 		t.Error("the shares are not separate")
+	}
+}
+
+func TestArenaFillsItsSlabWithoutOverlap(t *testing.T) {
+	a := arena{pages: &heapPages{}, slabsMax: 1}
+	random := rand.New(rand.NewPCG(1, 2))
+	owner := map[*byte]extent{} // of each unit
+	take := func(size int64) bool {
+		memory, e := a.take(size)
+		for at := 0; at < len(memory); at += unitBytes {
+			if _, taken := owner[&memory[at]]; taken {
+				t.Fatalf("a chunk of %d bytes overlaps another", size)
+			}
+			owner[&memory[at]] = e
+		}
+		return memory != nil
+	}
+	for range 2000 {
+		take(arenaChunkMin << random.IntN(6))
+		if e, taken := owner[&a.slabs[0].memory[random.IntN(slabBytes/unitBytes)*unitBytes]]; taken {
+			a.give(e)
+			maps.DeleteFunc(owner, func(_ *byte, other extent) bool { return other == e })
+		}
+	}
+	for len(owner) < slabBytes/unitBytes {
+		if !take(arenaChunkMin) {
+			t.Fatalf("the slab is full with %d units", len(owner))
+		}
 	}
 }
