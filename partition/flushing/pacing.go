@@ -16,6 +16,7 @@ const (
 	// A sample covers at least this time and this many frames.
 	sampleTime   = 40 * time.Millisecond
 	sampleFrames = 16
+	briefFrames  = 2
 
 	// idleAfter is the time without frames that ends pacing.
 	idleAfter = time.Second
@@ -35,6 +36,8 @@ type pacing struct {
 	paced   bool // the mode outside trials
 	trial   bool // the current sample runs in the other mode
 	doubted bool // the last trial was against pacing; one alone may be noise
+
+	brief bool // samples are as short as the bursts of a simulation
 
 	latency    time.Duration // moving average of a frame's write
 	wroteAt    time.Duration // monotonic: the end of the last frame
@@ -85,7 +88,7 @@ func (p *pacing) wrote(now, took time.Duration, bytes int64, queued bool) {
 	if queued {
 		s.queued++
 	}
-	if s.frames < sampleFrames || now-s.began < sampleTime {
+	if !p.sampled() {
 		return
 	}
 	switch {
@@ -97,6 +100,15 @@ func (p *pacing) wrote(now, took time.Duration, bytes int64, queued bool) {
 		p.trial, p.before = true, *s
 	}
 	p.current = sample{began: now}
+}
+
+// sampled reports whether the current sample is complete.
+func (p *pacing) sampled() bool {
+	s := &p.current
+	if p.brief {
+		return s.frames >= briefFrames && s.ended > s.began
+	}
+	return s.frames >= sampleFrames && s.ended-s.began >= sampleTime
 }
 
 func (p *pacing) endTrial(now time.Duration) {

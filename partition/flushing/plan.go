@@ -119,7 +119,10 @@ type Plan[F Flush] struct {
 }
 
 // Use lets the plan use a journal from now on.
-func (p *Plan[F]) Use(j Journal) { p.journal = j }
+func (p *Plan[F]) Use(j Journal) {
+	p.journal = j
+	p.pacing.brief = p.Scale > 1
+}
 
 func (p *Plan[F]) size(f F) int64 { return f.JournalBytes() * max(p.Scale, 1) }
 

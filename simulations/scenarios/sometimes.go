@@ -76,7 +76,7 @@ var sometimesAlone = []string{
 
 	"sometimes: storage: the disk refuses a tail", "sometimes: storage: a direct write replaces a partial block",
 	"sometimes: partition: a replica waits for memory", "sometimes: partition: tails are written to free memory",
-	"sometimes: flushing: a commit is too large for the journal",
+	"sometimes: flushing: a commit is too large for the journal", "sometimes: flushing: the journal is paced",
 }
 
 // sometimesTogether are the counters of invariant.Sometimes in what only several nodes do, and how those come to it.

@@ -16,8 +16,8 @@ type WritePath struct {
 	// Mode is log.io.mode, and TailBytes log.tail.memory.bytes.
 	Mode      string
 	TailBytes int
-	// Scale is partition.HostConfig.SizeScale. Above 1, small batches cause large commits, direct writes and
-	// back-pressure.
+	// Scale is partition.HostConfig.SizeScale. Above 1, small batches cause large commits, direct writes,
+	// back-pressure and a paced journal.
 	Scale int64
 }
 
