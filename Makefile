@@ -268,7 +268,7 @@ checking-simulator:
 	$(FASTGO) build -tags $(SIMTAGS) -o bin/simulate ./cmd/simulate
 
 # The benchmarks compare with this release. Unlike RELEASES, it is built with the flags of bin/troupe.
-BENCH_RELEASE  := 3284c55b
+BENCH_RELEASE  := 5ccac8cc
 BENCH_BASELINE ?= $(CACHE)/optimised/$(BENCH_RELEASE)/troupe
 # further flags, such as -rows realistic
 BENCHFLAGS     ?=

@@ -69,7 +69,8 @@ func TestRoundsRotateAndCompareWithinARound(t *testing.T) {
 func TestTargetsAreJudgedFromMedians(t *testing.T) {
 	r := newReport(origin{Baseline: "release 1"})
 	for _, cpu := range []float64{1, 1.2, 9} {
-		r.add(largeBatches.name, troupeDisk, sample{"CPU s/GB": cpu, "of fio": 0.89})
+		r.add(largeBatches.name, troupeDisk, sample{"CPU s/GB": cpu})
+		r.add(deepPipeline.name, troupeDisk, sample{"of fio": 0.84})
 		r.add(largeBatches.name, baselineDisk, sample{"CPU s/GB": 2.4})
 	}
 	r.add(replicatedBatches.name, troupeOS, sample{"M records/s": 1.5})
@@ -80,18 +81,20 @@ func TestTargetsAreJudgedFromMedians(t *testing.T) {
 	r.add(lowRate.name, defaultKafka, sample{"p99 ms": 4})
 	r.addWarmUp(lowRate.name, defaultKafka, warmUpResult{Seconds: 25, Capped: true})
 	bothZero := target{{cellOf{realisticLoad, troupeDisk, "highest records/s"}, baselineDisk, atLeast, 2}}
+	replicated := cellOf{replicatedBatches.name, troupeOS, "M records/s"}
+	either := target{{replicated, "", atLeast, 2.5}, {replicated, baselineOS, atLeast, 1.4}}
 	var verdicts string
-	for _, goal := range append(targets(), bothZero) {
+	for _, goal := range append(targets(), bothZero, either) {
 		v := r.judge(goal)
 		verdicts += "| " + strings.Join([]string{v.measurement, v.target, v.result, v.met}, " | ") + " |\n"
 	}
 	for _, want := range []string{
 		"| produce 256 KiB, troupe disk: CPU s/GB | at most 0.6 x release 1 disk | 0.5 x (1.2 against 2.4) | yes |",
-		"| at least 0.9 | 0.89 | **no** |",
+		"| at least 0.85 | 0.84 | **no** |",
 		"| at least 2.5, or at least 1.4 x release 1 os | 1.5; 1.5 x (1.5 against 1) | yes |",
 		"| at least 2 x release 1 disk | 0 against 0 | **no** |",
 		"| 0.25 x (1 against 4) | yes, but Kafka's warm-up hit its time limit |",
-		"| at least 0.75 |  | not measured |",
+		"| at most 1.3 |  | not measured |",
 	} {
 		if !strings.Contains(verdicts, want) {
 			t.Errorf("no %q in\n%s", want, verdicts)

@@ -30,9 +30,11 @@ const (
 // rows run in this order. Those that share single nodes are adjacent, so that Kafka starts once for them.
 var rows = []row{
 	{"produce", published | sharesArena | usesFio, comparing(largeBatches), "256 KiB batches, 8 partitions"},
+	{"deep", published | sharesArena | usesFio, comparing(deepPipeline), "the same with 64 MiB in flight"},
 	{"small", published | sharesArena | usesFio, comparing(smallBatches), "4 KiB batches, 8 partitions"},
 	{"latency", published | sharesArena, comparing(lowRate, highRate), "end to end, 20,000 and 100,000 records/s"},
 	{"fetch", published | sharesArena, (*run).fetchRow, "256 KiB batches from the page cache"},
+	{"lagging", published | sharesArena, (*run).laggingRow, "three tailing consumers, and one that lags by 4 GB"},
 	{"dirty", published | sharesArena, (*run).dirtyRow, "one run of twice the kernel's dirty limit"},
 	{"overload", published | sharesArena, (*run).overloadRow, "a light producer beside 50 that saturate the disk"},
 	{"many", published | sharesArena | usesFio, comparing(manyPartitions), "16 KiB batches, 1,000 partitions"},
@@ -59,6 +61,7 @@ var rows = []row{
 	{"console-search", 0, (*run).consoleSearchRow, "one record in 10,000,000: the console, and consume with grep"},
 	{"console-tails", 0, (*run).consoleTailsRow, "256 KiB batches with and without ten live tails"},
 	{"partitions", 0, (*run).partitionsRow, "10,000 partitions: creation, idle, recovery"},
+	{"memory", 0, (*run).memoryRow, "10,000 active partitions with a memory limit of 1 GiB: peak RSS"},
 	{"huge", 0, (*run).hugeRow, "100,000 partitions: creation, idle, recovery"},
 	{"tiered-produce", tiering, (*run).tieredProduceRow, "throughput, and p99 at half of it, with tiering on and off"},
 	{"tiered-history", tiering, (*run).tieredHistoryRow, "one consumer of remote records, and a plain download"},

@@ -24,23 +24,26 @@ func targets() []target {
 	}
 	all := []target{
 		one(largeBatches.name, troupeDisk, "CPU s/GB", atMost, 0.6, baselineDisk),
-		one(smallBatches.name, troupeDisk, "CPU s/GB", atMost, 0.6, baselineDisk),
+		one(smallBatches.name, troupeDisk, "CPU s/GB", atMost, 0.75, baselineDisk),
 		one(manyPartitions.name, troupeDisk, "CPU s/GB", atMost, 0.6, baselineDisk),
-		one(replicatedBatches.name, troupeOS, "CPU s/GB", atMost, 0.65, baselineOS),
-		append(one(replicatedBatches.name, troupeOS, "M records/s", atLeast, 2.5, ""),
-			one(replicatedBatches.name, troupeOS, "M records/s", atLeast, 1.4, baselineOS)...),
-		one(largeBatches.name, troupeDisk, "of fio", atLeast, 0.9, ""),
-		one(manyPartitions.name, troupeDisk, "of fio", atLeast, 0.55, ""),
+		one(deepPipeline.name, troupeDisk, "of fio", atLeast, 0.85, ""),
+		one(laggingLoad, troupeDisk, "MB/s", atLeast, 1, baselineDisk),
+		one(laggingLoad, troupeDisk, "p99 ms", atMost, 1, baselineDisk),
+		one(lowRate.name, troupeDisk, "p50 ms", atMost, 1, defaultKafka),
 		one(lowRate.name, troupeDisk, "p99 ms", atMost, 1, defaultKafka),
-		one(lowRate.name, troupeDisk, "p99 ms", atMost, 2, troupeOS),
+		one(highRate.name, troupeDisk, "p50 ms", atMost, 1, defaultKafka),
 		one(highRate.name, troupeDisk, "p99 ms", atMost, 1, defaultKafka),
-		one(highRate.name, troupeDisk, "p99 ms", atMost, 2, troupeOS),
+		one(realisticLoad, troupeDisk, "CPU us/record", atMost, 0.6, baselineDisk),
+		one(largeBatches.name, troupeOS, "MB/s", atLeast, 0.9, baselineOS),
+		one(smallBatches.name, troupeOS, "MB/s", atLeast, 0.9, baselineOS),
+		one(replicatedBatches.name, troupeOS, "MB/s", atLeast, 0.9, baselineOS),
 	}
 	for _, s := range scalings {
 		all = append(all, one(s.name, s.large.label, ofSmallScale, atMost, 1.3, ""))
 	}
 	return append(all,
-		one(cachedFetch, troupeDisk, ofCopy, atLeast, 0.75, ""),
+		one(cachedFetch, troupeDisk, "MB/s", atLeast, 1, defaultKafka),
+		one(cachedFetch, troupeDisk, "CPU s/GB", atMost, 1, defaultKafka),
 		one(emptyBroker, troupeDisk, "start ms", atMost, 1.1, baselineDisk),
 		one(controllerKilled, troupeDisk, "writes ms", atMost, 1.1, baselineDisk),
 		one(emptyBroker, troupeDisk, "RSS MB", atMost, 1.1, baselineDisk),

@@ -18,12 +18,14 @@ type workload struct {
 }
 
 var (
-	allDurabilities = []string{troupeDisk, troupeOS, baselineDisk, defaultKafka, flushingKafka}
+	allDurabilities = []string{troupeDisk, troupeOS, baselineDisk, baselineOS, defaultKafka, flushingKafka}
 	exceptFlushing  = []string{troupeDisk, troupeOS, baselineDisk, defaultKafka}
 	defaultSubjects = []string{troupeDisk, baselineDisk, defaultKafka}
 
 	largeBatches = workload{name: "produce 256 KiB", nodes: 1, subjects: allDurabilities, withFio: true,
 		produce: produceLoad{Partitions: 8, BatchBytes: 256 << 10, Conns: 2, Depth: 8}}
+	deepPipeline = workload{name: "produce with 64 MiB in flight", nodes: 1, subjects: defaultSubjects, withFio: true,
+		produce: produceLoad{Partitions: 8, BatchBytes: 256 << 10, Conns: 8, Depth: 32}}
 	smallBatches = workload{name: "produce 4 KiB", nodes: 1, subjects: allDurabilities, withFio: true,
 		produce: produceLoad{Partitions: 8, BatchBytes: 4 << 10, Conns: 2, Depth: 64}}
 	manyPartitions = workload{name: "produce to 1,000 partitions", nodes: 1, subjects: defaultSubjects, withFio: true,
