@@ -69,7 +69,7 @@ type flusher struct {
 }
 
 // flusherThreads has room for all that a flusher starts at once, so that a frame never waits for a thread.
-const flusherThreads = 2*flushing.SyncsBeside + urgentThreads + backgroundThreads + 4
+const flusherThreads = 2*flushing.SyncsBeside + urgentThreads + backgroundThreads + smallThreads + 4
 
 func newFlusher(host actors.PID, threads actors.Threads, c *HostConfig, d *logDir, memory *tail.Account) *flusher {
 	mode, scale := cmp.Or(c.IOMode, IOAuto), max(c.SizeScale, 1)
@@ -216,8 +216,14 @@ func (f *flusher) begunJournal(ctx *actors.Context, m *begunJournal) {
 		return
 	}
 	f.journal, f.plan.SmallOnly = m.journal, m.smallDisk
-	f.plan.Use(m.journal)
+	f.plan.Use(dueJournal{m.journal})
 }
+
+// dueJournal shows the plan a full file only when its drain is due.
+type dueJournal struct{ *storage.Journal }
+
+// Drainable implements flushing.Journal.
+func (j dueJournal) Drainable() bool { return j.DrainDue() }
 
 // EndTurn begins what the turn collected.
 func (f *flusher) EndTurn(ctx *actors.Context) {
@@ -250,8 +256,8 @@ func (f *flusher) work(w flushing.Work[*flush]) func() error {
 		tasks := tasksOf(w.Logs)
 		return func() error { return storage.RunTogether(f.fs, tasks) }
 	}
-	for _, t := range slices.Backward(f.journal.DrainTails()) {
-		f.writer.schedule(t, t.Spill)
+	for _, write := range f.journal.DrainWrites() {
+		f.writer.schedule(write.Tail(), write.Try)
 	}
 	return f.journal.Drain()
 }

@@ -16,6 +16,10 @@ const (
 	// the others, and bound what the journal's writes find ahead of them at the disk.
 	urgentThreads     = 8
 	backgroundThreads = 2
+	// smallThreads take the background writes of up to smallWriteMax bytes. Two at a time would not keep up with the
+	// journal, behind whose large writes they wait at the disk.
+	smallThreads  = 8
+	smallWriteMax = 128 << 10
 	// A thread takes jobs up to these bounds at once, which saves wake-ups.
 	jobsAtOnce     = 64
 	jobBytesAtOnce = 1 << 20
@@ -79,6 +83,8 @@ func (q *jobQueue) start(ctx *actors.Context, threads actors.Threads, limit int)
 	}
 }
 
+func (q *jobQueue) busy(limit int) bool { return len(q.waiting) > 0 || q.running == limit }
+
 func (m *jobsDone) finish(ctx *actors.Context) {
 	m.queue.running--
 	for _, j := range m.jobs {
@@ -94,8 +100,8 @@ type tailWriter struct {
 	account *tail.Account
 	threads actors.Threads
 
-	urgent, background jobQueue
-	// scheduled are the tails with a job in background, which bounds that queue.
+	urgent, background, small jobQueue
+	// scheduled are the tails with a job in background or small, which bounds those queues.
 	scheduled map[*storage.Tail]bool
 	// blocked are the replicas that wait for memory, oldest first.
 	blocked  []*awaitMemory
@@ -120,7 +126,11 @@ func (w *tailWriter) schedule(t *storage.Tail, run func()) {
 		delete(w.scheduled, t)
 		w.spillIfLarge(t)
 	}
-	w.background.waiting = append(w.background.waiting, job{bytes: t.Size(), run: run, done: done})
+	queue, size := &w.background, t.Size()
+	if size <= smallWriteMax {
+		queue = &w.small
+	}
+	queue.waiting = append(queue.waiting, job{bytes: size, run: run, done: done})
 }
 
 func (w *tailWriter) spillIfLarge(t *storage.Tail) {
@@ -131,7 +141,7 @@ func (w *tailWriter) spillIfLarge(t *storage.Tail) {
 
 // relieve writes the larger half of the tails while memory is short.
 func (w *tailWriter) relieve() {
-	if len(w.background.waiting) > 0 || w.background.running == backgroundThreads || !w.account.Pressed() {
+	if w.background.busy(backgroundThreads) || w.small.busy(smallThreads) || !w.account.Pressed() {
 		return
 	}
 	tails := slices.DeleteFunc(w.tails.Unwritten(), func(t *storage.Tail) bool { return w.scheduled[t] })
@@ -188,6 +198,7 @@ func (w *tailWriter) endTurn(ctx *actors.Context) {
 	w.relieve()
 	w.urgent.start(ctx, w.threads, urgentThreads)
 	w.background.start(ctx, w.threads, backgroundThreads)
+	w.small.start(ctx, w.threads, smallThreads)
 }
 
 // TailReport is the state of a log directory's tails, for metrics. There is one every second while they are in use.

@@ -1,16 +1,21 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/partition/internal/tail"
 )
 
 const (
 	// drainAllFrom is the number of segments from which one syncfs replaces their fdatasyncs.
 	drainAllFrom = 24
+	// Their drain begins when 1/drainDelayShare of the other file is filled, if that has grown to its largest size.
+	drainDelayShare = 8
 	// journalGrowth bounds a journal file, as a multiple of its initial size.
 	journalGrowth = 16
 	// journalSpace is how many times its new size must be free for a journal file to grow.
@@ -19,6 +24,20 @@ const (
 
 // Drainable reports whether a file waits to be drained.
 func (j *Journal) Drainable() bool { return j.err == nil && j.files[1-j.active].drain }
+
+// DrainDue is Drainable, unless a drain of many segments is cheaper a little later: see DrainWrite.Try.
+func (j *Journal) DrainDue() bool {
+	return j.Drainable() && j.filled.Load() >= j.drainDelay()
+}
+
+// drainDelay is how many bytes the active file takes before the drain of the other one is due.
+func (j *Journal) drainDelay() int64 {
+	size := j.files[j.active].size
+	if len(j.files[1-j.active].segments) < drainAllFrom || size < j.sizeMax() {
+		return 0
+	}
+	return size / drainDelayShare
+}
 
 // Drain returns the work of making durable in the segment files what the full journal file holds. It runs on any
 // goroutine, beside Write; Drained reports its success. After an error other than a full disk, the caller calls Keep
@@ -45,27 +64,46 @@ func (j *Journal) Drain() (work func() error) {
 	}
 }
 
-// DrainTails returns the tails that the next Drain has to write. It ends sooner if other threads Spill them meanwhile,
-// beginning with the last.
-func (j *Journal) DrainTails() (tails []*Tail) {
-	x := &j.files[1-j.active]
-	for _, s := range x.segments {
-		if buffer := s.file.tail.Load(); buffer != nil && buffer.Bounds().Written < x.covered[s].end {
-			tails = append(tails, buffer.of)
+// DrainWrite is the part of a tail that a Drain has to write.
+type DrainWrite struct {
+	buffer *fileTail
+	upTo   place
+}
+
+// Tail returns the tail.
+func (w DrainWrite) Tail() *Tail { return w.buffer.of }
+
+// Try does the write if later appends have filled its last block. The partial block would be a second write for the
+// disk. Tail.Err has the outcome. Blocks.
+func (w DrainWrite) Try() {
+	if tail.RoundDown(w.buffer.Bounds().End) >= w.upTo.bytes {
+		_ = w.Tail().write(w.upTo)
+	}
+}
+
+// DrainWrites returns the writes of the next Drain. It ends sooner if other threads Try them meanwhile.
+func (j *Journal) DrainWrites() []DrainWrite { return j.files[1-j.active].writes() }
+
+// writes begins with the logs that have had the most time to fill their last block.
+func (x *journalFile) writes() (writes []DrainWrite) {
+	byFrame := func(a, b *segment) int { return cmp.Compare(x.covered[a].frame, x.covered[b].frame) }
+	for _, s := range slices.SortedStableFunc(slices.Values(x.segments), byFrame) {
+		if buffer := s.file.tail.Load(); buffer != nil && !mutation.Is(mutation.DrainSkipsTails) {
+			writes = append(writes, DrainWrite{buffer, place{s.base, x.covered[s].end}})
 		}
 	}
-	return tails
+	return writes
 }
 
 // writeTails makes the segment files hold what the frames have.
 func (x *journalFile) writeTails() error {
-	for _, s := range x.segments {
-		buffer := s.file.tail.Load()
-		if buffer == nil || mutation.Is(mutation.DrainSkipsTails) {
-			continue
-		}
+	writes := x.writes()
+	for _, w := range writes {
+		w.Try()
+	}
+	for _, w := range writes {
 		// A log whose files were deleted from outside is repaired alone. The other logs are not in doubt.
-		err := buffer.of.write(place{s.base, x.covered[s].end})
+		err := w.Tail().write(w.upTo)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

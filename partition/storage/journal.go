@@ -63,8 +63,9 @@ type journalFile struct {
 
 // coverage is what the frames of a file have of a segment.
 type coverage struct {
-	end     int64 // position in the segment
-	newName bool  // its directory entry may not be durable
+	end     int64  // position in the segment
+	frame   uint32 // the number of the last one
+	newName bool   // its directory entry may not be durable
 }
 
 // JournalContent is what a start finds in the journal of a directory.
@@ -312,7 +313,7 @@ func (j *Journal) Write(tasks []*FlushTask) error {
 		}
 		for _, t := range tasks {
 			if t.journaled {
-				x.hold(t)
+				x.hold(t, j.seq)
 			}
 		}
 		j.pos += int64(len(j.frame))
@@ -332,14 +333,14 @@ func (j *Journal) useHugePage() {
 }
 
 // hold notes that a frame has the bytes of t.
-func (x *journalFile) hold(t *FlushTask) {
+func (x *journalFile) hold(t *FlushTask, frame uint32) {
 	for i := range t.segments {
 		s := t.segments[i].segment
 		before, known := x.covered[s]
 		if !known {
 			x.segments = append(x.segments, s)
 		}
-		x.covered[s] = coverage{end: max(before.end, t.segments[i].to), newName: t.dir}
+		x.covered[s] = coverage{end: max(before.end, t.segments[i].to), frame: frame, newName: t.dir}
 	}
 }
 
@@ -384,6 +385,7 @@ func imitatesFrame(frame []byte, from int) bool {
 
 // appendJournal adds what the journal has beyond the end of the files: what was acknowledged and did not reach them.
 func (r *recovery) appendJournal() error {
+	before := r.bytes
 	for _, e := range r.o.Journal {
 		if e.Lowered < r.durable.Lowered || mutation.Is(mutation.JournalNotReplayed) {
 			continue
@@ -405,6 +407,8 @@ func (r *recovery) appendJournal() error {
 		}
 		r.report.Journaled += len(batches)
 	}
+	truncated := r.report.TruncatedBytes
+	r.report.Restored = truncated > 0 && r.bytes-before > truncated && !r.report.IntactBeyond
 	if len(r.o.Journal) > 0 {
 		r.published = max(r.published, r.end) // the entries count as long as the journal is there
 	}

@@ -27,6 +27,9 @@ type Recovered struct {
 	TruncatedSegments int
 	TruncatedAt       int64
 	Reason            string
+	// Restored says that the journal replaced the truncated bytes and added more. That is usual after a kill, because a
+	// direct write ends at a block boundary, within a batch.
+	Restored bool
 	// IntactBeyond says that an intact batch followed what was cut off. Pages reach the disk in any order, so a power failure does
 	// that to a tail that was never flushed; but so does a rotten byte in a tail that was flushed after the last checkpoint. The
 	// replica must not count as having kept its data.
@@ -76,7 +79,7 @@ func Open(o Options) (*Log, Recovered, error) {
 		}
 		return nil, r.report, fmt.Errorf("opening log %q: %w", o.Dir, err)
 	}
-	if len(r.report.Notes) > 0 || r.report.TruncatedBytes > 0 {
+	if len(r.report.Notes) > 0 || r.report.TruncatedBytes > 0 && !r.report.Restored {
 		r.log.Warn("log recovered", slog.String("dir", o.Dir), slog.Int64("end", r.end), slog.Int64("truncatedBytes", r.report.TruncatedBytes), slog.Int("batchesFromJournal", r.report.Journaled),
 			slog.String("reason", r.report.Reason), slog.Any("notes", r.report.Notes))
 	}

@@ -1,0 +1,85 @@
+package storage
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+)
+
+// newTailedWithJournal returns a log whose next commits a journal can take.
+func newTailedWithJournal(t *testing.T) (*tailed, *Journal) {
+	x := newTailed(t)
+	x.mustAppend(100)
+	x.flush()
+	j := NewJournal(x.fs, 128<<10, &JournalContent{})
+	mustSucceed(t, j.Begin())
+	return x, j
+}
+
+func (x *tailed) commitTo(j *Journal, size int) {
+	x.t.Helper()
+	x.mustAppend(size)
+	task := x.l.CommitTask()
+	if task == nil || !j.Fits(1, task.JournalBytes()) {
+		x.t.Fatal("the journal cannot take the batch")
+	}
+	mustSucceed(x.t, j.Write([]*FlushTask{task}))
+	mustSucceed(x.t, x.l.Flushed(task, nil))
+}
+
+func TestRecoveryWarnsOnlyOfWhatTheJournalCannotRestore(t *testing.T) {
+	for name, restored := range map[string]bool{"in the journal": true, "not acknowledged": false} {
+		t.Run(name, func(t *testing.T) {
+			x, j := newTailedWithJournal(t)
+			x.commitTo(j, 50_000)
+			if !restored {
+				x.mustAppend(50_000)
+			}
+			x.l.Tail().Spill()
+
+			content, err := ReadJournal(x.fs, false)
+			mustSucceed(t, err)
+			var logged strings.Builder
+			o := testOptions(x.fs)
+			o.Journal, o.Logger = content.Entries[x.l.tp], slog.New(slog.NewTextHandler(&logged, nil))
+			l, found, err := Open(o)
+			mustSucceed(t, err)
+			if found.TruncatedBytes == 0 || found.Restored != restored || l.EndOffset() != x.l.FlushedOffset() {
+				t.Errorf("the log ends at %d after %+v", l.EndOffset(), found)
+			}
+			if warned := strings.Contains(logged.String(), "WARN"); warned == restored {
+				t.Errorf("logged %q", logged.String())
+			}
+		})
+	}
+}
+
+func TestDrainWritesABusyLogOnceAndInWholeBlocks(t *testing.T) {
+	x, j := newTailedWithJournal(t)
+	for !j.Drainable() {
+		x.commitTo(j, 40_000)
+	}
+	buffered, writes := x.disk.buffered, j.DrainWrites()
+	mustSucceed(t, j.Drain()())
+	direct := x.disk.direct
+	x.mustAppend(40_000)
+	writes[0].Try()
+	if direct == 0 || x.disk.direct != direct || x.disk.buffered != buffered {
+		t.Errorf("%+v after the drain wrote %d bytes directly", x.disk, direct)
+	}
+}
+
+func TestPageCacheIsFilledDuringALargeCommit(t *testing.T) {
+	for _, direct := range []bool{false, true} {
+		x, _ := newTailedWithJournal(t)
+		x.tails.SetDirect(direct)
+		x.mustAppend(writeAheadBytes)
+		if x.l.CommitTask() == nil || x.l.WriteDue() {
+			t.Fatal("a commit does not write its own records")
+		}
+		x.mustAppend(writeAheadBytes)
+		if x.l.WriteDue() == direct {
+			t.Errorf("with direct I/O %t, a write is due: %t", direct, x.l.WriteDue())
+		}
+	}
+}
