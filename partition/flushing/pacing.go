@@ -37,7 +37,7 @@ type pacing struct {
 	trial   bool // the current sample runs in the other mode
 	doubted bool // the last trial was against pacing; one alone may be noise
 
-	brief bool // samples are as short as the bursts of a simulation
+	brief bool // the short bursts of a simulation count as samples of a saturated journal
 
 	latency    time.Duration // moving average of a frame's write
 	wroteAt    time.Duration // monotonic: the end of the last frame
@@ -96,11 +96,14 @@ func (p *pacing) wrote(now, took time.Duration, bytes int64, queued bool) {
 		p.endTrial(now)
 	case p.paced && !s.small():
 		p.paced = false
-	case now >= p.trialAt && (p.paced || s.saturated()):
+	case now >= p.trialAt && (p.paced || p.worthTrial(s)):
 		p.trial, p.before = true, *s
 	}
 	p.current = sample{began: now}
 }
+
+// worthTrial reports whether pacing might improve on an unpaced sample.
+func (p *pacing) worthTrial(s *sample) bool { return s.saturated() || p.brief && s.small() }
 
 // sampled reports whether the current sample is complete.
 func (p *pacing) sampled() bool {
@@ -116,7 +119,7 @@ func (p *pacing) endTrial(now time.Duration) {
 	if p.paced {
 		paced, unpaced, kept = unpaced, paced, keptToGoOn
 	}
-	better := unpaced.saturated() && paced.rate() >= kept*unpaced.rate()
+	better := p.worthTrial(unpaced) && paced.rate() >= kept*unpaced.rate()
 	p.trialPause = min(max(2*p.trialPause, trialPauseMin), trialPauseMax)
 	if better != p.paced {
 		p.trialPause = trialPauseMin
