@@ -83,3 +83,24 @@ func TestPageCacheIsFilledDuringALargeCommit(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainOfManyLogsWaitsOnlyInAFullyGrownJournal(t *testing.T) {
+	const grown = journalGrowth * DefaultJournalSize
+	for _, c := range []struct {
+		segments     int
+		size, filled int64
+		due          bool
+	}{
+		{drainAllFrom, grown, 0, false},
+		{drainAllFrom, grown, grown / drainDelayShare, true},
+		{drainAllFrom, grown / 4, 0, true},
+		{drainAllFrom - 1, grown, 0, true},
+	} {
+		j := NewJournal(nil, 0, &JournalContent{})
+		j.files = [2]journalFile{{size: c.size}, {drain: true, segments: make([]*segment, c.segments)}}
+		j.filled.Store(c.filled)
+		if j.DrainDue() != c.due {
+			t.Errorf("not %+v", c)
+		}
+	}
+}
