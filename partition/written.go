@@ -5,12 +5,16 @@ import (
 	"io/fs"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
-// writeIfDue has records written to the page cache, if that should not wait for a commit.
+// writeIfDue has the tail written under durability=os, where records count once the page cache has them.
 func (k *keeper) writeIfDue(ctx *actors.Context) {
-	if k.ending == serving && k.writeAt == 0 && k.log.WriteDue() {
+	if k.ending != serving || k.config.Durability == protocol.DurabilityDisk || k.writeAt != 0 {
+		return
+	}
+	if k.log.WrittenOffset() < k.log.EndOffset() {
 		k.writeTail(ctx, 0)
 	}
 }
@@ -21,7 +25,7 @@ func (k *keeper) writeTail(ctx *actors.Context, allocate int64) {
 		return
 	}
 	k.writing = true
-	task := k.log.WriteTask(k.log.WriteDue(), allocate)
+	task := k.log.WriteTask(k.config.Durability != protocol.DurabilityDisk, allocate)
 	ctx.Send(k.flusher, &writeTail{task: task, from: ctx.Self()})
 }
 

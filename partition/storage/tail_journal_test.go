@@ -69,21 +69,6 @@ func TestDrainWritesABusyLogOnceAndInWholeBlocks(t *testing.T) {
 	}
 }
 
-func TestPageCacheIsFilledDuringALargeCommit(t *testing.T) {
-	for _, direct := range []bool{false, true} {
-		x, _ := newTailedWithJournal(t)
-		x.tails.SetDirect(direct)
-		x.mustAppend(writeAheadBytes)
-		if x.l.CommitTask() == nil || x.l.WriteDue() {
-			t.Fatal("a commit does not write its own records")
-		}
-		x.mustAppend(writeAheadBytes)
-		if x.l.WriteDue() == direct {
-			t.Errorf("with direct I/O %t, a write is due: %t", direct, x.l.WriteDue())
-		}
-	}
-}
-
 func TestDrainOfManyLogsWaitsOnlyInAFullyGrownJournal(t *testing.T) {
 	const grown = journalGrowth * DefaultJournalSize
 	for _, c := range []struct {

@@ -155,12 +155,8 @@ func (t *Tail) writeFile(x *file, needed int64) error {
 
 func (t *Tail) prefersDirect(b tail.Bounds) bool {
 	blocks := tail.RoundDown(b.End) - tail.RoundDown(b.Written)
-	return t.bypassesPageCache() && blocks >= max(t.dir.scaled(directBytesMin), env.BlockSize)
-}
-
-// bypassesPageCache reports whether large writes are direct.
-func (t *Tail) bypassesPageCache() bool {
-	return t.dir.Direct() && !t.buffered.Load() && t.lagging.Load() == 0
+	return t.dir.Direct() && !t.buffered.Load() && t.lagging.Load() == 0 &&
+		blocks >= max(t.dir.scaled(directBytesMin), env.BlockSize)
 }
 
 // writeBlocks writes x directly up to a block boundary, in steps between which the journal's writes reach the disk.

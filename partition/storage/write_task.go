@@ -2,9 +2,6 @@ package storage
 
 import "github.com/troupe-broker/troupe/partition/storage/format"
 
-// writeAheadBytes is the size from which a copy to the page cache is worth a task of its own.
-const writeAheadBytes = 192 << 10
-
 // WriteTask is the I/O that appends to a tail depend on, short of a sync. It writes the tail to the page cache, and
 // reads what the next append must know. Run it on any goroutine, then hand it to Log.Wrote.
 type WriteTask struct {
@@ -19,22 +16,6 @@ type WriteTask struct {
 	allocation      allocation
 
 	err error
-}
-
-// WriteDue reports whether records should be written now. Under durability=os they count only then. Under
-// durability=disk, the CPU can fill the page cache for the next large commit while the disk does the current one.
-func (l *Log) WriteDue() bool {
-	if l.WrittenOffset() == l.end {
-		return false
-	}
-	if l.tail.buffered.Load() {
-		return true
-	}
-	if !l.Committing() || l.commits.journaled || l.tail.bypassesPageCache() {
-		return false
-	}
-	uncommitted := l.active.size - l.commits.at.bytes
-	return min(uncommitted, l.tail.Size()) >= l.tail.dir.scaled(writeAheadBytes)
 }
 
 // WriteTask returns the work that makes the log Prepared. With records, it also advances WrittenOffset to the current
