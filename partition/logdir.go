@@ -95,6 +95,7 @@ func scan(d *logDir, logger *slog.Logger) *scanned {
 		s.err = s.read(d.fs, logger)
 	}
 	if s.err == nil {
+		storage.ReleaseJournalReserve(d.fs)
 		s.err = s.readJournal(d.fs, logger)
 	}
 	if s.err != nil {

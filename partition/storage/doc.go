@@ -96,6 +96,8 @@
 //
 //	flush-journal-0, -1   what small flushes made durable before the segment files were synced; see Journal; format.Frame draws a frame.
 //
+//	flush-journal-reserve  empty, with blocks allocated: the room to restore the journal's records on a full disk.
+//
 // # What is durable when
 //
 // A FlushTask makes durable: rolled segments and their indexes, the active segment, entries of .txnindex files, the epoch checkpoint if

@@ -49,6 +49,8 @@ type Journal struct {
 	filled atomic.Int64 // pos, for a running drain
 	closed atomic.Bool
 	err    error
+
+	reserve journalReserve
 }
 
 type journalFile struct {
@@ -357,7 +359,7 @@ func (j *Journal) add(t *FlushTask) bool {
 	if t.pipelined && t.active().journalEnd != t.fromOffset {
 		return false
 	}
-	if tail := t.log.tail; tail != nil && (tail.dir.lowOnSpace() || tail.Err() != nil) && t.writeTail() != nil {
+	if tail := t.log.tail; tail != nil && !j.mayHoldAlone(tail) && t.writeTail() != nil {
 		return false // a start could not restore the records either
 	}
 	mark, size := len(j.frame), t.JournalBytes()
@@ -370,6 +372,11 @@ func (j *Journal) add(t *FlushTask) bool {
 	}
 	t.journaled, t.active().journalEnd = true, t.endOffset
 	return true
+}
+
+// mayHoldAlone reports whether there is room to write a tail's records to their segment later.
+func (j *Journal) mayHoldAlone(t *Tail) bool {
+	return !t.dir.lowOnSpace() && t.Err() == nil && j.holdReserve()
 }
 
 // imitatesFrame reports whether a page of the frame that ends after from begins like a frame. Recovery looks for frames

@@ -3,6 +3,7 @@ package storage
 import (
 	"log/slog"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -66,6 +67,20 @@ func TestDrainWritesABusyLogOnceAndInWholeBlocks(t *testing.T) {
 	writes[0].Try()
 	if direct == 0 || x.disk.direct != direct || x.disk.buffered != buffered {
 		t.Errorf("%+v after the drain wrote %d bytes directly", x.disk, direct)
+	}
+}
+
+// A quota does not show in the free space.
+func TestJournalHoldsRecordsAloneOnlyWithItsReserve(t *testing.T) {
+	for _, refusal := range []error{nil, syscall.EDQUOT} {
+		x, _ := newTailedWithJournal(t)
+		j := NewJournal(&countedFS{FS: x.fs, refusal: refusal}, 128<<10, &JournalContent{})
+		mustSucceed(t, j.Begin())
+		x.commitTo(j, 1000)
+		_, err := x.fs.Stat(journalReserveName)
+		if reserved, alone := err == nil, x.l.Tail().Size() > 0; reserved != (refusal == nil) || alone != reserved {
+			t.Errorf("after %v, there is a reserve: %t; only the journal has the records: %t", refusal, reserved, alone)
+		}
 	}
 }
 
