@@ -63,17 +63,26 @@ func TestSinkOnApacheKafkaSurvivesKilledAndFrozenWorkers(t *testing.T) {
 
 	awaitTaskOnEach(t, workers.Addrs())
 	catchUp(original)
+	// If the resumed task hears from its group first, it drops its batch without a commit. That is correct too, so the
+	// freeze is repeated until the table has had to refuse one.
+	const stale, freezesMax = "the commit is stale", 5
 	frozen := workers.Brokers[1]
-	proxy.Fail(process.ObjectPut, http.StatusForbidden, -1)
-	testkit.Eventually(t, func() error {
-		tp.produce(tp.generate(10, tp.orders(withNote)))
-		return logged(frozen, "AccessDenied")
-	})
-	frozen.Halt()
-	proxy.Fail(process.ObjectPut, 0, 0)
-	catchUp(withLongCount)
-	frozen.GoOn()
-	testkit.Eventually(t, func() error { return logged(frozen, "the commit is stale") })
+	for freezes := 0; timesLogged(t, frozen, stale) == 0 || freezes == 0; freezes++ {
+		if freezes == freezesMax {
+			t.Fatalf("the worker has not logged %q after %d freezes", stale, freezes)
+		}
+		denied := timesLogged(t, frozen, "AccessDenied")
+		proxy.Fail(process.ObjectPut, http.StatusForbidden, -1)
+		testkit.Until(t, "a denied upload", func() bool {
+			tp.produce(tp.generate(10, tp.orders(withNote)))
+			return timesLogged(t, frozen, "AccessDenied") > denied
+		})
+		frozen.Halt()
+		proxy.Fail(process.ObjectPut, 0, 0)
+		catchUp(withLongCount)
+		frozen.GoOn()
+		awaitMembers(t, tp, "connect-lake", len(workers.Brokers))
+	}
 	tp.produceMix(withTitle)
 	workers.Kill(0)
 	rows, bad := catchUp(withZip)
@@ -136,10 +145,27 @@ func awaitTaskOnEach(t *testing.T, workers []string) {
 	})
 }
 
-func logged(worker *process.Broker, text string) error {
+// awaitMembers waits until a group has so many members, each with a partition.
+func awaitMembers(t *testing.T, tp *topic, group string, count int) {
+	t.Helper()
+	testkit.Eventually(t, func() error {
+		described, err := tp.admin.DescribeGroups(t.Context(), group)
+		if err != nil {
+			return err
+		}
+		busy := 0
+		for _, member := range described[group].Members {
+			if assigned, ok := member.Assigned.AsConsumer(); ok && len(assigned.Topics) > 0 {
+				busy++
+			}
+		}
+		return testkit.Expect(busy == count, "%d members of %s have partitions", busy, group)
+	})
+}
+
+func timesLogged(t *testing.T, worker *process.Broker, text string) int {
+	t.Helper()
 	log, err := os.ReadFile(worker.Log)
-	if err == nil && !strings.Contains(string(log), text) {
-		err = fmt.Errorf("the worker has not logged %q", text)
-	}
-	return err
+	must(t, err)
+	return bytes.Count(log, []byte(text))
 }
