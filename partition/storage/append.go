@@ -339,7 +339,7 @@ func (l *Log) refuse(m mark, cause error) error {
 	if s := m.active; s != nil {
 		s.size, s.next, s.maxTimestamp, s.maxOffset, s.firstTimestamp = m.size, m.next, m.maxTimestamp, m.maxOffset, m.firstTimestamp
 		s.file.revive() // it may have been empty and replaced
-		if err := l.cutFile(s); err != nil {
+		if err := l.whileMarked(s.base, func() error { return l.cutFile(s) }); err != nil {
 			return l.goOffline(fmt.Errorf("rolling back a failed write (%v): %w", cause, err))
 		}
 	}

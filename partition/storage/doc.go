@@ -50,6 +50,8 @@
 //
 //	<base>.adopted     empty: the segments up to the one at base were begun by Apache Kafka, and may have gaps between them.
 //
+//	<base>.truncating.tmp  empty: a truncation of this segment may not be durable; see whileMarked.
+//
 //	<base>.log.cleaned, .swap and those of the indexes: a segment on its way to replace others; see Replacement.
 //
 //	leader-epoch-checkpoint   text: version 0, the number of entries, "epoch startOffset" a line. The only file beside .log that

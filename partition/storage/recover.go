@@ -181,6 +181,8 @@ func (r *recovery) listOne(e env.Entry) error {
 	offset, suffix, ok := parseOffsetName(e.Name)
 	switch {
 	case e.IsDir:
+	case ok && suffix == truncatingSuffix:
+		return r.finishTruncation(offset)
 	case strings.HasSuffix(e.Name, tempSuffix):
 		return r.discard(e.Name)
 	case e.Name == epochsName:

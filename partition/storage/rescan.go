@@ -45,7 +45,7 @@ func (r *recovery) openUnclean() error {
 		if err := r.guardTail(after, bad); err != nil {
 			return err
 		}
-		if err := r.cutTail(after, bad); err != nil {
+		if err := r.whileMarked(r.active.base, func() error { return r.cutTail(after, bad) }); err != nil {
 			return err
 		}
 	}

@@ -55,7 +55,7 @@ func (l *Log) TruncateTo(offset int64) error {
 		return err // the log is as before
 	}
 	if err == nil {
-		err = l.truncate(all, i, cut, offset)
+		err = l.whileMarked(all[i].base, func() error { return l.truncate(all, i, cut, offset) })
 	}
 	if err != nil {
 		return l.goOffline(fmt.Errorf("truncating to %d: %w", offset, err))
