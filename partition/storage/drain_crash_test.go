@@ -83,7 +83,8 @@ func (d *busyDirectory) recoverFrom(files *memFS) {
 		mustSucceed(d.t, err)
 		found := readLog(d.t, l.View(), 1<<20)
 		if len(found) < d.acknowledged[partition] || len(found) > len(x.model) {
-			d.t.Fatalf("partition %d has %d batches; %d were acknowledged", partition, len(found), d.acknowledged[partition])
+			d.t.Fatalf("partition %d has %d batches; %d were acknowledged",
+				partition, len(found), d.acknowledged[partition])
 		}
 		sameBatches(d.t, found, x.model[:len(found)])
 	}

@@ -41,7 +41,7 @@ func TestInterruptedTruncationIsDurableAfterTheNextStart(t *testing.T) {
 				l, found, err := Open(optionsAt(x.fs.powerLoss(keepNone, 512), checkpoint))
 				mustSucceed(t, err)
 				if l.EndOffset() != restarted.EndOffset() || found.TruncatedBytes > 0 {
-					t.Errorf("killed at operation %d, the log ended at %d; after a power loss at %d, with %d more bytes",
+					t.Errorf("killed at operation %d, the log ended at %d; after a power loss at %d plus %d bytes",
 						kill, restarted.EndOffset(), l.EndOffset(), found.TruncatedBytes)
 				}
 			}
