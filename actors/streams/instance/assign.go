@@ -60,12 +60,6 @@ func (w *worker) disconnect() {
 		_ = w.undo(ctx)
 		cancel()
 	}
-	read := map[string][]int32{}
-	for p := range w.of {
-		read[p.topic] = append(read[p.topic], p.number)
-	}
-	// Before v1.22.5, franz-go begins to fetch a recently added partition even while Close runs, which is a data race.
-	w.client.RemoveConsumePartitions(read)
 	for _, t := range w.tasks {
 		w.close(t)
 	}
