@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
-	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/native"
 	"github.com/troupe-broker/troupe/transport/peer"
@@ -77,26 +76,6 @@ func applicationAddress(nodes []*Node, id protocol.NodeID) string {
 		return ""
 	}
 	return p.links.Address()
-}
-
-func (n *Node) applicationTerms() *native.Terms {
-	return &native.Terms{
-		Principal: n.settings.String("peer.client.principal"), Policy: n.settings.Rights, Image: n.images.Load,
-		Usage: n.server.Usage, Audit: n.audit.sink, Incidents: n.incidents.Add,
-		Denied: func() { n.server.Metrics.Denied.Add(1) }, Throttled: n.server.Metrics.Throttle,
-	}
-}
-
-// spawnApplicationRouter spawns a router with a reader of its own.
-func (n *Node) spawnApplicationRouter(name string, terms *native.Terms) (actors.PID, error) {
-	reader := partition.NewReader(n.table)
-	reader.Name = name + "-reader"
-	reads, err := n.system.Spawn(reader)
-	if err != nil {
-		return actors.PID{}, err
-	}
-	rackAware := n.settings.String("replica.selector.class") == config.RackAwareSelector
-	return n.system.Spawn(native.NewRouter(name, outside{(*routes)(n), reads}, rackAware, terms))
 }
 
 func (n *Node) notifyApplications(delta image.Delta) {

@@ -6,7 +6,6 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/incident"
-	"github.com/troupe-broker/troupe/cluster/quota"
 )
 
 // Applications have the quotas of their principal as a client without a client.id. A link carries the heartbeats of many members beside records, so it is
@@ -32,14 +31,6 @@ type (
 		by *caller
 	}
 )
-
-// limit is the quota that counts, if there is one.
-func (c *caller) limit(key protocol.QuotaKey) (quota.Limit, bool) {
-	if c == nil {
-		return quota.Limit{}, false
-	}
-	return c.Image().Quotas().Of(key, c.Principal, "")
-}
 
 // use counts what was used.
 func (c *caller) use(ctx *actors.Context, key protocol.QuotaKey, amount float64) {

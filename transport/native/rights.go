@@ -16,18 +16,6 @@ import (
 // toldPause is how long the log hears of no other refusal.
 const toldPause = time.Minute
 
-// decide decides. Applications delete no topics and ask for no epochs, so to create one is their only deed.
-func (c *caller) decide(img *image.Image, want acl.Action) acl.Verdict {
-	by := acl.Client{Principal: c.Principal, Address: c.address}
-	if want.Operation == protocol.ACLIdempotentWrite && c.Policy.MayHaveProducerID(img.ACLs(), by) {
-		return acl.Verdict{Allowed: true}
-	}
-	if want.Operation == protocol.ACLCreate && want.Resource == protocol.ACLTopic {
-		return c.Policy.DecideDeed(img.ACLs(), by, acl.CreateTopic, want.Name)
-	}
-	return c.Policy.Decide(img.ACLs(), by, want)
-}
-
 // needs are the rights that a message takes, and the error of one of which that cannot be said: its topic may be there a moment later.
 func needs(img *image.Image, msg any) (out []acl.Action, code protocol.Code) {
 	need := func(what protocol.ACLOperation, of protocol.ACLResource, name string) {

@@ -2,7 +2,6 @@ package native
 
 import (
 	"cmp"
-	"net/netip"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -40,23 +39,6 @@ type Terms struct {
 type Usage interface {
 	Add(key protocol.QuotaKey, of quota.Limit, now time.Duration, amount float64) time.Duration
 	Room(key protocol.QuotaKey, of quota.Limit, now time.Duration) (amount float64, wait time.Duration)
-}
-
-// caller is the application that a message came from. nil stands for an actor of a node, which is held to nothing.
-type caller struct {
-	*Terms
-	address netip.Addr
-}
-
-// requester is the caller as logs and the controller know it.
-func (c *caller) requester() protocol.Requester {
-	by := protocol.Requester{Client: "an application"}
-	if c != nil {
-		if by.Principal = c.Principal; c.address.IsValid() {
-			by.Address = c.address.String()
-		}
-	}
-	return by
 }
 
 // happened remembers what went wrong for the caller, for 'troupe why'.
