@@ -7,12 +7,20 @@ import (
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/quota"
+	"github.com/troupe-broker/troupe/transport/peer"
 )
 
 // caller is the application that a message came from. nil stands for an actor of a node, which is held to nothing.
 type caller struct {
 	*Terms
-	address netip.Addr
+	address  netip.Addr
+	listener string
+	clientID string   // empty if the client has named none
+	groups   []string // of the principal, from its token
+}
+
+func newCaller(terms *Terms, m *peer.FromApplication) *caller {
+	return &caller{Terms: terms, address: m.Address, listener: Listener}
 }
 
 // requester is the caller as logs and the controller know it.
@@ -43,5 +51,5 @@ func (c *caller) limit(key protocol.QuotaKey) (quota.Limit, bool) {
 	if c == nil {
 		return quota.Limit{}, false
 	}
-	return c.Image().Quotas().Of(key, c.Principal, "")
+	return c.Image().Quotas().Of(key, c.Principal, c.clientID)
 }

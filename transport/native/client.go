@@ -26,11 +26,16 @@ type Config struct {
 	TLS *tls.Config
 	// Rack has consumers read from replicas there, as client.rack does for Kafka's, if the nodes' replica.selector.class is RackAwareReplicaSelector.
 	Rack string
+	// ClientID names the application in quotas, logs and group descriptions, like client.id.
+	ClientID string
 	// The rest may be zero.
 	Env        env.Env              // the operating system
 	Dispatcher actors.Dispatcher    // runs the actors; a pool of threads
 	Logger     *slog.Logger         // silence
 	OnFailure  func(actors.Failure) // hears of every panic of an actor
+	// OnConnection is called when the client loses its last broker, with the cause, and with nil when it has one again.
+	// It must not block.
+	OnConnection func(lost error)
 }
 
 // Client is an application as part of a cluster: a system of actors that reaches its partitions and coordinators. Nodes that come and go are its
@@ -81,7 +86,9 @@ func Join(c Config, ready func()) (*Client, error) {
 	})}
 	out.known.Store(&routes{offset: -1, home: protocol.NoNode})
 	follower, err := out.system.Spawn(actors.Spec{Name: "routes", New: func() actors.Actor {
-		return &follower{Client: out, rack: c.Rack, ready: ready, addresses: map[protocol.NodeID]string{}}
+		return &follower{Client: out,
+			rack: c.Rack, ready: ready, addresses: map[protocol.NodeID]string{}, onConnection: c.OnConnection,
+		}
 	}})
 	if err == nil {
 		out.links, err = peer.Listen(out.system, peer.Config{

@@ -1,6 +1,7 @@
 package native
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -32,6 +33,8 @@ type follower struct {
 	waits     bool                       // for askAgain
 	checking  uint64                     // FollowRoutes under way to another node than the home; 0: none
 	checked   protocol.NodeID            // that node
+
+	onConnection func(lost error) // may be nil
 }
 
 type askAgain struct{}
@@ -82,7 +85,14 @@ func (f *follower) changed(ctx *actors.Context, m *peer.Changed) {
 			now.home = there[ctx.Rand()%uint64(len(there))]
 		}
 	}
-	f.known.Store(&now)
+	before := f.known.Swap(&now)
+	switch {
+	case f.onConnection == nil || f.ready != nil:
+	case len(before.linked) > 0 && len(now.linked) == 0:
+		f.onConnection(errors.New(m.Why))
+	case len(before.linked) == 0 && len(now.linked) > 0:
+		f.onConnection(nil)
+	}
 	f.ask(ctx)
 }
 

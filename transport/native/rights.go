@@ -120,7 +120,7 @@ func (r *router) tellDenied(ctx *actors.Context, request string, by *caller, wan
 	if by.Audit != nil {
 		by.Audit(audit.Request{
 			Name: request, Operation: want.Operation, Resource: want.Resource, Names: []string{name},
-			Errors: []string{acl.Denied(want.Resource).Name()}, By: by.requester(), Listener: Listener,
+			Errors: []string{acl.Denied(want.Resource).Name()}, By: by.requester(), Listener: by.listener,
 			Why: []string{v.Why()},
 		}.Entry(ctx.Now()))
 	}
@@ -135,7 +135,7 @@ func (r *router) tellDenied(ctx *actors.Context, request string, by *caller, wan
 func (c *caller) changes(ctx *actors.Context, request string, what protocol.ACLOperation, topic string) {
 	if c != nil && c.Audit != nil {
 		c.Audit(audit.Request{
-			Name: request, Operation: what, Resource: protocol.ACLTopic, Names: []string{audit.Legible(topic)}, Allowed: true, Errors: []string{}, By: c.requester(), Listener: Listener,
+			Name: request, Operation: what, Resource: protocol.ACLTopic, Names: []string{audit.Legible(topic)}, Allowed: true, Errors: []string{}, By: c.requester(), Listener: c.listener,
 		}.Entry(ctx.Now()))
 	}
 }

@@ -77,7 +77,7 @@ type (
 func (r *router) Receive(ctx *actors.Context, msg any) {
 	var by *caller
 	if m, ok := msg.(*peer.FromApplication); ok {
-		if msg, by = m.Question, (&caller{r.terms, m.Address}); r.deny(ctx, msg, by) {
+		if msg, by = m.Question, newCaller(r.terms, m); r.deny(ctx, msg, by) {
 			return
 		}
 		by.correct(ctx.Mono(), msg)

@@ -63,7 +63,7 @@ func (c *caller) correct(now time.Duration, msg any) {
 	case *protocol.HeartbeatConsumer:
 		by := c.requester()
 		m.ClientHost, m.Principal, m.Address = "/"+by.Address, by.Principal, by.Address
-		m.Groups = nil
+		m.Groups = c.groups
 	case *protocol.HeartbeatStreams:
 		m.ClientHost = "/" + c.requester().Address
 	case *protocol.CommitOffsets:
