@@ -9,6 +9,10 @@ import (
 // Share groups (KIP-932): members and what must last are with the group's coordinator; which records are with whom is with the partition's leader,
 // which has the coordinator store what it decided before anybody hears of it.
 
+// ShareMemberIDMax is the longest member ID in a share group: the length of a UUID.
+// Source: KafkaApis.handleShareFetchRequest.
+const ShareMemberIDMax = 36
+
 // HeartbeatShare is how a member of a share group joins, lives, changes and leaves. Answered by ConsumerHeartbeat.
 type HeartbeatShare struct {
 	Head
@@ -182,7 +186,7 @@ type ShareAcquired struct {
 	Count       int16
 }
 
-// ShareFetch is the ShareFetch or ShareAcknowledge of one member to the node that leads the partitions. It does not leave the node.
+// ShareFetch is the ShareFetch or ShareAcknowledge of one member to the node that leads the partitions.
 type ShareFetch struct {
 	Head
 	GroupID, MemberID string
@@ -202,6 +206,12 @@ type ShareFetch struct {
 	By Requester // who is given only what he may read by then; zero if there is no authorizer
 
 	Groups []string // of By, from its token
+
+	// Native marks the requests of actors/client, which may have several in flight:
+	//   - The session ends with the actor Connection, and any positive Epoch continues it.
+	//   - AcksOnly does not interrupt a waiting fetch. Other requests name all the session's Partitions.
+	//   - The response has the batches, and a code for each of Acks.
+	Native bool
 }
 
 // PartitionAcks is what a member says of records of one partition.
@@ -216,7 +226,10 @@ func (m *ShareFetch) Failed(code Code) any {
 }
 
 // Refused answers for a node that cannot.
-func (m *ShareFetch) Refused(actors.Refusal) (actors.PID, any) {
+func (m *ShareFetch) Refused(why actors.Refusal) (actors.PID, any) {
+	if m.Native {
+		return m.ReplyTo, m.Failed(codeOf(why))
+	}
 	return m.ReplyTo, m.Failed(CoordinatorNotAvailable)
 }
 
@@ -226,6 +239,27 @@ type ShareFetched struct {
 	Code Code // of the request as a whole
 	Lock time.Duration
 	Rows []ShareFetchedRow
+
+	// The rest is for native clients.
+	Reason   string // of Code
+	AckCodes []Code // one for each of ShareFetch.Acks
+	Settings ShareSettings
+}
+
+// ShareSettings are the settings of a share group that its native members need.
+type ShareSettings struct {
+	DeliveryLimit  int16
+	DeadLetters    bool // the group has a dead-letter topic
+	NoRenewal      bool // locks cannot be renewed
+	StopOnDataLoss bool // OffsetOutOfRange is permanent
+}
+
+// Size implements actors.Sized.
+func (m *ShareFetched) Size() (n int) {
+	for i := range m.Rows {
+		n += len(m.Rows[i].Batches)
+	}
+	return n
 }
 
 // ShareFetchedRow is about one partition. The bytes of what was acquired are for the connection to send.
@@ -234,6 +268,7 @@ type ShareFetchedRow struct {
 	Code      Code // of the fetch
 	AckCode   Code
 	Acquired  []ShareAcquired
+	Batches   []byte // that contain Acquired; only for ShareFetch.Native
 }
 
 // EndShareSession says that the connection of a member is gone: what it had is available again. Not answered.

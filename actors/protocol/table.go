@@ -178,5 +178,9 @@ func native() []codec.Entry {
 		{ID: 208, Message: &Transact{}},
 		{ID: 209, Message: &Transacted{}},
 		{ID: 210, Message: &ProducerEnded{}},
+		{ID: 211, Message: &FindOffset{}},
+		{ID: 212, Message: &OffsetFound{}},
+		{ID: 213, Message: &ExplainTopic{}},
+		{ID: 214, Message: &TopicExplained{}},
 	}
 }

@@ -15,7 +15,7 @@ import (
 // leads the partition (group/sharing.go), which also keeps the share sessions: they end with the connection that opened them.
 
 // memberIDMax is the length of a member id that share groups take: that of a UUID. Source: ShareGroupHeartbeatRequest, KafkaApis.handleShareFetchRequest.
-const memberIDMax = 36
+const memberIDMax = protocol.ShareMemberIDMax
 
 // sharersMax bounds the share sessions of a connection: a client has one.
 const sharersMax = 100
