@@ -60,6 +60,12 @@ func (a *reader) Receive(ctx *actors.Context, msg any) {
 	case *fetching:
 		a.looks.Done(ctx)
 		a.found(ctx, m)
+	case *protocol.FindOffset:
+		a.findOffset(ctx, m)
+	case *finding:
+		a.searched(ctx, m)
+	case findAgain:
+		a.search(ctx, m.f)
 	case *protocol.RecordsReady:
 		a.wake(ctx, m.ID)
 	case actors.RequestTimedOut:
