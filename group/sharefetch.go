@@ -21,6 +21,7 @@ type shareFetching struct {
 	withheld bool // it acquires nothing, because a last delivery is waiting that it may not take yet
 	rows     []protocol.ShareFetchedRow
 	places   map[protocol.TopicPartition]int // in rows
+	ackCodes []protocol.Code                 // of a native request: one for each of Acks
 	records  int64
 	bytes    int
 	todo     []protocol.TopicPartition // to look at in this round
@@ -63,11 +64,16 @@ func (s *sharing) fetch(ctx *actors.Context, m *protocol.ShareFetch) {
 		ctx.Send(m.ReplyTo, m.Failed(code))
 		return
 	}
-	s.interrupt(at)
+	if !m.Native || !m.AcksOnly {
+		s.interrupt(at)
+	}
 	f := &shareFetching{ShareFetch: m, session: at, places: map[protocol.TopicPartition]int{}}
 	f.member = s.member(m.MemberID)
 	for i := range m.Acks {
 		s.acknowledge(ctx, f, &m.Acks[i])
+		if m.Native {
+			f.ackCodes = append(f.ackCodes, f.row(m.Acks[i].Partition).AckCode)
+		}
 	}
 	if m.Epoch < 0 {
 		s.owe(f, s.inOrder(func(p *sharePart) bool { return p.version > p.stored })...)
@@ -136,7 +142,7 @@ func (s *sharing) next(ctx *actors.Context, f *shareFetching) {
 	for len(f.todo) > 0 && !f.over && f.records < f.MaxRecords && (f.bytes == 0 || f.bytes < f.MaxBytes) {
 		tp := f.todo[0]
 		f.todo = f.todo[1:]
-		if s.look(ctx, f, tp) {
+		if !f.hasBatches(tp) && s.look(ctx, f, tp) {
 			return
 		}
 	}
@@ -263,6 +269,10 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 		f.member.Acquired(ctx.Mono(), p.tp, p.machine)
 		row := f.row(p.tp)
 		row.Acquired = append(row.Acquired, got...)
+		if f.Native {
+			row.Batches = l.Containing(got)
+			p.handle.Traffic().Fetched(got[len(got)-1].Last-got[0].First+1, int64(len(row.Batches)))
+		}
 		for _, a := range got {
 			f.records += a.Last - a.First + 1
 		}
@@ -279,7 +289,10 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 func (s *sharing) answer(ctx *actors.Context, f *shareFetching) {
 	if f.over && !f.looking && f.owed == 0 && !f.done {
 		f.done = true
-		ctx.Send(f.ReplyTo, &protocol.ShareFetched{Answer: protocol.Answer{ID: f.ID}, Lock: s.config.Lock, Rows: f.rows})
+		ctx.Send(f.ReplyTo, &protocol.ShareFetched{
+			Answer: protocol.Answer{ID: f.ID}, Lock: s.config.Lock, Rows: f.rows,
+			AckCodes: f.ackCodes, Settings: s.settings(),
+		})
 	}
 }
 

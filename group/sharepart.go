@@ -7,7 +7,6 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/group/delivery"
 	"github.com/troupe-broker/troupe/partition"
@@ -113,11 +112,12 @@ func (s *sharing) drop(ctx *actors.Context, p *sharePart, code protocol.Code) {
 	for _, d := range debts {
 		row := d.to.row(p.tp)
 		if len(row.Acquired) > 0 {
-			row.Acquired, row.Code = nil, code
+			row.Acquired, row.Batches, row.Code = nil, nil, code
 		}
 		if row.AckCode == protocol.None && slices.ContainsFunc(d.to.Acks, func(a protocol.PartitionAcks) bool { return a.Partition == p.tp }) {
 			row.AckCode = code
 		}
+		d.to.failAcks(p.tp, code)
 		d.to.owed--
 		s.answer(ctx, d.to)
 	}
@@ -215,11 +215,7 @@ func beginning(v *partition.View, reset config.Reset, now time.Time) (int64, pro
 	case reset.Earliest:
 		return v.LogStartOffset, v.CheckStart()
 	case reset.Ago > 0:
-		at, code := v.OffsetForTimestamp(record.Unpacking{}, now.Add(-reset.Ago).UnixMilli(), false)
-		if code == protocol.None && at.Offset >= 0 {
-			return at.Offset, protocol.None
-		}
-		return latest.Offset, code
+		return partition.OffsetAt(v, now.Add(-reset.Ago).UnixMilli(), false)
 	}
 	return latest.Offset, protocol.None
 }

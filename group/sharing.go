@@ -46,6 +46,8 @@ type sharing struct {
 	rounds   map[uint64]shareRound            // by the request for a reservation
 	lastNext map[protocol.TopicPartition]bool // those among parts in which a last delivery is next
 
+	watched []actors.PID // the live connections that have opened a native session
+
 	timer   actors.TimerID
 	due     time.Duration // of the timer; delivery.Never if there is none
 	soonest time.Duration // no lock or rest ends before it. It is kept as they begin: no message is to cost a pass over all share-partitions
@@ -96,6 +98,8 @@ func (s *sharing) Receive(ctx *actors.Context, msg any) {
 		if at := s.sessions[m.MemberID]; at != nil && at.connection.Equal(m.Connection) {
 			s.endSession(ctx.Mono(), m.MemberID)
 		}
+	case actors.Terminated:
+		s.disconnected(ctx, m.Who)
 	case *protocol.ReserveShareMember:
 		s.seen++
 		s.reserve(ctx, m)
@@ -299,6 +303,9 @@ func (s *sharing) session(ctx *actors.Context, m *protocol.ShareFetch) (*shareSe
 			s.named -= len(at.Partitions)
 		}
 		at = &shareSession{connection: m.Connection}
+		if m.Native {
+			s.watchConnection(ctx, m.Connection)
+		}
 		s.sessions[m.MemberID] = at
 		s.member(m.MemberID).Joined()
 	}
@@ -353,6 +360,9 @@ func (s *sharing) endSession(now time.Duration, member string) {
 func (s *sharing) end(ctx *actors.Context) {
 	s.place.sessions.Add(s.user, -int64(len(s.sessions)))
 	s.count(0)
+	for _, connection := range s.watched {
+		ctx.Unwatch(connection)
+	}
 	for _, p := range s.inOrder(func(*sharePart) bool { return true }) {
 		s.drop(ctx, p, protocol.NotLeaderOrFollower)
 	}

@@ -64,3 +64,17 @@ func Found(from, next int64, batches []byte, aborted []protocol.AbortedTransacti
 	}
 	return p
 }
+
+// Containing returns a copy of the batches that contain any of the acquired offsets, which must ascend.
+func (p *Part) Containing(acquired []protocol.ShareAcquired) []byte {
+	var batches [][]byte
+	for _, b := range p.Batches {
+		for len(acquired) > 0 && acquired[0].Last < b.First {
+			acquired = acquired[1:]
+		}
+		if len(acquired) > 0 && acquired[0].First <= b.Last {
+			batches = append(batches, b.bytes)
+		}
+	}
+	return slices.Concat(batches...)
+}

@@ -27,7 +27,7 @@ func CheckSession(s *Session, m *protocol.ShareFetch, full bool) protocol.Code {
 		return protocol.None
 	case s == nil:
 		return protocol.ShareSessionNotFound
-	case m.Epoch != s.epoch && m.Epoch != -1:
+	case m.Epoch != s.epoch && m.Epoch != -1 && !m.Native:
 		return protocol.InvalidShareSessionEpoch
 	}
 	return protocol.None
@@ -38,17 +38,19 @@ func (s *Session) Take(m *protocol.ShareFetch) (added []protocol.TopicPartition)
 	if s.epoch++; s.epoch < 0 {
 		s.epoch = 1
 	}
-	if len(m.Partitions)+len(m.Forgotten) == 0 {
+	replaces := m.Native && !m.AcksOnly
+	if len(m.Partitions)+len(m.Forgotten) == 0 && !replaces {
 		return nil
 	}
 	known := make(map[protocol.TopicPartition]bool, len(s.Partitions))
 	for _, tp := range s.Partitions {
-		known[tp] = true
+		known[tp] = !replaces
 	}
 	for _, tp := range m.Partitions {
-		if !known[tp] {
-			known[tp], added = true, append(added, tp)
+		if _, had := known[tp]; !had {
+			added = append(added, tp)
 		}
+		known[tp] = true
 	}
 	for _, tp := range m.Forgotten {
 		delete(known, tp)
