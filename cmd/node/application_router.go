@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/partition"
@@ -15,8 +17,11 @@ func (n *Node) applicationTerms() *native.Terms {
 	}
 }
 
-// spawnApplicationRouter spawns a router with a reader of its own.
+// spawnApplicationRouter spawns a router with a reader of its own. Listeners that open later announce its features.
 func (n *Node) spawnApplicationRouter(name string, terms *native.Terms) (actors.PID, error) {
+	if !slices.Contains(n.self.Features, native.FeatureExtended) {
+		n.self.Features = append(n.self.Features, native.FeatureExtended)
+	}
 	reader := partition.NewReader(n.table)
 	reader.Name = name + "-reader"
 	reads, err := n.system.Spawn(reader)

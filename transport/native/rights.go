@@ -1,6 +1,7 @@
 package native
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -40,6 +41,21 @@ func needs(img *image.Image, msg any) (out []acl.Action, code protocol.Code) {
 		for _, topic := range m.Topics {
 			need(protocol.ACLDescribe, protocol.ACLTopic, topic)
 		}
+	case *protocol.FindOffset:
+		needTopic(protocol.ACLDescribe, m.Partition.Topic)
+	case *protocol.ExplainTopic:
+		need(protocol.ACLDescribe, protocol.ACLTopic, m.Topic)
+	case *protocol.HeartbeatShare:
+		need(protocol.ACLRead, protocol.ACLGroup, m.GroupID)
+		for _, topic := range m.Topics {
+			need(protocol.ACLDescribe, protocol.ACLTopic, topic)
+		}
+	case *protocol.ShareFetch:
+		need(protocol.ACLRead, protocol.ACLGroup, m.GroupID)
+		for _, id := range sharedTopics(m) {
+			needTopic(protocol.ACLRead, id)
+		}
+		code = protocol.None // an unknown topic must not fail the others; the group checks again before it acquires
 	case *protocol.HeartbeatStreams:
 		need(protocol.ACLRead, protocol.ACLGroup, m.GroupID)
 		for _, topic := range topicsOf(m.Topology) {
@@ -83,31 +99,56 @@ func (r *router) deny(ctx *actors.Context, msg any, by *caller) bool {
 	}
 	img := by.Image()
 	wants, code := needs(img, msg)
+	fault := protocol.Fault{Code: code}
 	if at := slices.IndexFunc(wants, func(want acl.Action) bool { return !by.decide(img, want).Allowed }); at >= 0 {
-		code = acl.Denied(wants[at].Resource)
+		fault = by.denial(img, msg, wants[at])
 		r.tellDenied(ctx, reflect.TypeOf(msg).Elem().Name(), by, wants[at], by.decide(img, wants[at]))
 	}
-	if code == protocol.None {
-		return false
+	if fault.Failed() {
+		fail(ctx, msg, fault)
 	}
-	switch m := msg.(type) {
+	return fault.Failed()
+}
+
+// denial says which permission a request lacks. It does not reveal the name behind a topic ID without DESCRIBE.
+func (c *caller) denial(img *image.Image, request any, want acl.Action) protocol.Fault {
+	name := audit.Legible(want.Name)
+	switch request.(type) {
+	case *protocol.Produce, *protocol.FetchRecords, *protocol.FindOffset, *protocol.ShareFetch, *protocol.DeleteRecords:
+		if t, ok := img.Topic(want.Name); ok && want.Resource == protocol.ACLTopic && !c.sees(t) {
+			name = t.ID.String()
+		}
+	}
+	reason := fmt.Sprintf("%s is not authorized for %s on %s %q", c.requester().Principal, want.Operation,
+		want.Resource, name)
+	return protocol.Fault{Code: acl.Denied(want.Resource), Reason: reason}
+}
+
+// fail responds to a request with a fault, including the reason if the response has a field for it.
+func fail(ctx *actors.Context, request any, f protocol.Fault) {
+	send := func(to actors.PID, response any) {
+		if reason := reflect.ValueOf(response).Elem().FieldByName("Reason"); reason.IsValid() {
+			reason.SetString(f.Reason)
+		}
+		ctx.Send(to, response)
+	}
+	switch m := request.(type) {
 	case *protocol.Produce:
-		refuse(ctx, m, protocol.Fault{Code: code})
+		refuse(ctx, m, f)
 	case *protocol.FetchRecords:
-		ctx.Send(m.ReplyTo, m.Failed(code))
+		send(m.ReplyTo, m.Failed(f.Code))
 	case *protocol.CreateTopics:
-		ctx.Send(m.FailedWith(protocol.Fault{Code: code}))
+		ctx.Send(m.FailedWith(f))
 	case *protocol.DeleteRecords:
-		ctx.Send(m.ReplyTo, notDeleted(m, code))
+		send(m.ReplyTo, notDeleted(m, f.Code))
 	case *protocol.TakeProducerID:
-		ctx.Send(m.ReplyTo, &protocol.ProducerIDTaken{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: code}})
+		ctx.Send(m.ReplyTo, &protocol.ProducerIDTaken{Answer: protocol.Answer{ID: m.ID}, Fault: f})
 	case interface {
 		Sender() actors.PID
 		Failed(protocol.Code) any
 	}:
-		ctx.Send(m.Sender(), m.Failed(code))
+		send(m.Sender(), m.Failed(f.Code))
 	}
-	return true
 }
 
 // tellDenied has metrics, the audit trail and 'troupe why' know of a refusal, and now and then the log.

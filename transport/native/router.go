@@ -27,7 +27,7 @@ func NewRouter(name string, routes client.Routes, rackAware bool, terms *Terms) 
 	return actors.Spec{Name: name, Bytes: admittingMax, New: func() actors.Actor {
 		return &router{
 			routes: routes, rackAware: rackAware, terms: terms, image: image.Empty(),
-			followers: map[uint64]following{}, latest: map[string]uint64{}, counted: map[uint64]counted{},
+			followers: map[uint64]following{}, latest: map[string]uint64{}, relayed: map[uint64]relayed{},
 		}
 	}}
 }
@@ -52,7 +52,7 @@ type router struct {
 	number    uint64
 	admitting int // bytes
 	looks     actors.Offloads
-	counted   map[uint64]counted // by the request to the reader
+	relayed   map[uint64]relayed // by the router's own request
 }
 
 type (
@@ -89,10 +89,18 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 		r.produce(ctx, m)
 	case *protocol.FetchRecords:
 		r.fetch(ctx, m, by)
-	case *protocol.RecordsFetched:
-		r.fetched(ctx, m.ID, m)
+	case *protocol.FindOffset:
+		r.findOffset(ctx, m)
+	case *protocol.ExplainTopic:
+		r.explainTopic(ctx, m)
+	case *protocol.HeartbeatShare:
+		r.heartbeatShare(ctx, m, by)
+	case *protocol.ShareFetch:
+		r.shareFetch(ctx, m, by)
+	case response:
+		r.respond(ctx, m)
 	case actors.RequestTimedOut:
-		r.fetched(ctx, m.ID, nil)
+		delete(r.relayed, m.ID)
 	case held:
 		ctx.Send(m.to, m.answer)
 	case *protocol.HeartbeatConsumer:

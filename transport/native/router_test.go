@@ -59,9 +59,11 @@ func TestFewBatchesAreLookedAtAtOnce(t *testing.T) {
 func TestWhatAnApplicationLeavesBehindEnds(t *testing.T) {
 	const years = 100 * 365 * 24 * time.Hour
 	h, tell := routed(t)
-	if m := actortest.Take[*protocol.FetchRecords](t, tell(&protocol.FetchRecords{Deadline: years})); m.Deadline > h.Mono()+time.Minute {
+	m := actortest.Take[*protocol.FetchRecords](t, tell(&protocol.FetchRecords{Deadline: years}))
+	if m.Deadline > h.Mono()+time.Minute {
 		t.Errorf("a fetch is parked for %v", m.Deadline)
 	}
+	h.Deliver(m.Failed(protocol.None))
 	for range 100 {
 		tell(&protocol.FollowRoutes{Known: 1, Deadline: years})
 	}

@@ -66,6 +66,11 @@ func (c *caller) correct(now time.Duration, msg any) {
 		m.Groups = c.groups
 	case *protocol.HeartbeatStreams:
 		m.ClientHost = "/" + c.requester().Address
+	case *protocol.HeartbeatShare:
+		m.ClientHost = "/" + c.requester().Address
+	case *protocol.ShareFetch:
+		m.Deadline = min(m.Deadline, now+parkedMax)
+		m.By, m.Groups = c.requester(), c.groups
 	case *protocol.CommitOffsets:
 		img := c.Image()
 		for i, row := range m.Offsets {

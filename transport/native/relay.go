@@ -1,0 +1,48 @@
+package native
+
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
+
+// relayWait is how long the router waits for a response. By then the connection has told the client that none comes.
+const relayWait = 10 * time.Minute
+
+// relayed is an application's request whose response returns through the router, to be counted. Connections bound
+// their number.
+type relayed struct {
+	protocol.Head // as the request came
+	by            *caller
+}
+
+// response is any message that embeds protocol.Answer.
+type response interface {
+	actors.Reply
+	SetCorrelationID(id uint64)
+}
+
+// relay passes on the request m, whose Head is head.
+func (r *router) relay(ctx *actors.Context, to actors.PID, m actors.Command, head *protocol.Head, by *caller) {
+	if by == nil {
+		ctx.Send(to, m)
+		return
+	}
+	request := relayed{Head: *head, by: by}
+	r.relayed[ctx.Request(to, m, relayWait)] = request
+}
+
+// respond counts the response to a relayed request, and passes it on.
+func (r *router) respond(ctx *actors.Context, m response) {
+	request, ok := r.relayed[m.CorrelationID()]
+	if !ok {
+		return
+	}
+	delete(r.relayed, m.CorrelationID())
+	if batches, ok := m.(actors.Sized); ok {
+		request.by.use(ctx, protocol.QuotaFetch, float64(batches.Size()))
+	}
+	m.SetCorrelationID(request.ID)
+	ctx.Send(request.ReplyTo, m)
+}
