@@ -68,7 +68,7 @@ func (s *shareMember) Receive(ctx *actors.Context, msg any) {
 	case actors.Terminated:
 		s.machine.stopping = true
 	case actors.Stopping:
-		s.abort(ctx, protocol.Fault{})
+		s.abort(ctx)
 	}
 }
 
@@ -91,7 +91,10 @@ func (s *shareMember) EndTurn(ctx *actors.Context) {
 
 // Failed implements actors.FailureHandler.
 func (s *shareMember) Failed(ctx *actors.Context, cause error) {
-	s.abort(ctx, protocol.Fault{Code: protocol.UnknownServerError, Reason: cause.Error()})
+	for _, session := range s.machine.sessions {
+		ctx.Send(session.broker, s.identified(ctx, protocol.ShareFetch{Epoch: shareClosing}))
+	}
+	s.tell(ctx, protocol.Fault{Code: protocol.UnknownServerError, Reason: cause.Error()})
 }
 
 func (s *shareMember) start(ctx *actors.Context) {
@@ -190,10 +193,8 @@ func (s *shareMember) responded(ctx *actors.Context, id uint64, m *protocol.Shar
 func (s *shareMember) flush(ctx *actors.Context) {
 	now := ctx.Mono()
 	for _, r := range s.machine.next(now) {
-		m := r.ShareFetch
-		m.GroupID, m.MemberID = s.Group, s.membership.MemberID
-		m.Native, m.Connection = true, ctx.Self()
-		s.requests[ctx.Request(r.session.broker, &m, shareResponseWait)] = r
+		m := s.identified(ctx, r.ShareFetch)
+		s.requests[ctx.Request(r.session.broker, m, shareResponseWait)] = r
 	}
 	for _, event := range s.machine.events {
 		ctx.Send(s.Member, event)
@@ -205,6 +206,13 @@ func (s *shareMember) flush(ctx *actors.Context) {
 		}
 	}
 	s.machine.events, s.machine.warnings = nil, nil
+}
+
+// identified returns a copy of a request with the member's identity.
+func (s *shareMember) identified(ctx *actors.Context, m protocol.ShareFetch) *protocol.ShareFetch {
+	m.GroupID, m.MemberID = s.Group, s.membership.MemberID
+	m.Native, m.Connection, m.ReplyTo = true, ctx.Self(), ctx.Self()
+	return &m
 }
 
 func (s *shareMember) stop(ctx *actors.Context, m *protocol.StopConsuming) {
@@ -228,11 +236,12 @@ func (s *shareMember) leave(ctx *actors.Context) {
 }
 
 // abort closes the sessions and leaves without waiting for the responses.
-func (s *shareMember) abort(ctx *actors.Context, f protocol.Fault) {
+func (s *shareMember) abort(ctx *actors.Context) {
 	s.machine.stopping, s.machine.events = true, nil
 	s.flush(ctx)
 	s.leave(ctx)
-	if len(s.askers) > 0 && !s.machine.stopped() && !f.Failed() {
+	var f protocol.Fault
+	if len(s.askers) > 0 && !s.machine.stopped() {
 		f = protocol.Fault{Code: protocol.RequestTimedOut, Reason: "stopped before all acknowledgements had a result"}
 	}
 	s.end(ctx, cmp.Or(s.machine.fatal, f, s.machine.unacknowledged))
@@ -243,13 +252,17 @@ func (s *shareMember) end(ctx *actors.Context, f protocol.Fault) {
 	if f.Failed() {
 		ctx.Logger().Error("share group member stopped", "group", s.Group, "code", f.Code.Name(), "reason", f.Reason)
 	}
-	tell := func(to actors.PID, request uint64) {
+	s.tell(ctx, f)
+	ctx.StopSelf()
+}
+
+func (s *shareMember) tell(ctx *actors.Context, f protocol.Fault) {
+	send := func(to actors.PID, request uint64) {
 		answer := protocol.Answer{ID: request}
 		ctx.Send(to, &protocol.ConsumerEnded{Answer: answer, Fault: f, Consumer: ctx.Self(), GroupID: s.Group})
 	}
-	tell(s.Member, 0)
+	send(s.Member, 0)
 	for _, m := range s.askers {
-		tell(m.ReplyTo, m.ID)
+		send(m.ReplyTo, m.ID)
 	}
-	ctx.StopSelf()
 }

@@ -128,6 +128,7 @@ func TestNonsenseOfAnApplicationEndsNoActor(t *testing.T) {
 	kinds := []any{
 		protocol.Produce{}, protocol.HeartbeatConsumer{}, protocol.HeartbeatStreams{}, protocol.CreateTopics{}, protocol.DeleteRecords{}, protocol.FetchOffsets{},
 		protocol.CommitOffsets{}, protocol.InitTransactions{}, protocol.EndTransaction{}, protocol.FetchRecords{}, protocol.FollowRoutes{},
+		protocol.HeartbeatShare{}, protocol.ShareFetch{}, protocol.FindOffset{}, protocol.ExplainTopic{},
 	}
 	for range rounds {
 		var all sync.WaitGroup

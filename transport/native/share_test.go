@@ -1,6 +1,7 @@
 package native_test
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -287,4 +288,45 @@ func TestShareQuotaDelaysFetchesButNotAcknowledgements(t *testing.T) {
 	testkit.Until(t, "throttling", func() bool { return strings.Contains(a.why(), "consumer_byte_rate") })
 	w.settle(m, protocol.AckAccept)
 	w.stop()
+}
+
+func TestShareAndFindOffsetReadCommittedTieredData(t *testing.T) {
+	t.Parallel()
+	a := newApplication(t, troupetest.RemoteStorage(t.TempDir()))
+	a.queue(1, "share.isolation.level=read_committed")
+	admin := kadm.NewClient(a.kafka)
+	tiered := []kadm.AlterConfig{
+		{Name: "remote.storage.enable", Value: new("true")}, {Name: "local.retention.ms", Value: new("1")},
+		{Name: "segment.ms", Value: new("100")},
+	}
+	if r, err := admin.AlterTopicConfigs(a.ctx, tiered, "q"); err != nil || r[0].Err != nil {
+		t.Fatal(r, err)
+	}
+	txn, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), kgo.TransactionalID("x"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer txn.Close()
+	at := time.Now().Add(-time.Minute)
+	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+		at = at.Add(time.Second)
+		r := &kgo.Record{Topic: "q", Timestamp: at}
+		err := errors.Join(txn.BeginTransaction(), txn.ProduceSync(a.ctx, r).FirstErr(), txn.EndTransaction(a.ctx, end))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	testkit.Until(t, "the deletion of local segments", func() bool {
+		a.enqueue(1, 1)
+		local, _ := admin.ListLocalLogStartOffsets(a.ctx, "q")
+		return local["q"][0].Offset > 3
+	})
+	topic, _ := a.client.Routes().Topic("q")
+	find := &protocol.FindOffset{Partition: protocol.TopicPartition{Topic: topic.ID}, Timestamp: at.UnixMilli()}
+	if m := a.router(find).(*protocol.OffsetFound); m.Failed() || m.Offset != 1 { // the abort marker is later
+		t.Errorf("%+v", m)
+	}
+	if m := next[*client.Acquired](a.worker(1)); m.Records[0].Offset != 2 {
+		t.Errorf("%+v", m)
+	}
 }
