@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,7 +15,14 @@ const topicWait = 2 * time.Second
 // early is an order for a topic that is not known yet. It counts as buffered.
 type early struct {
 	*protocol.ProduceRecords
-	until time.Duration // on the monotonic clock
+	until    time.Duration // the end of topicWait, on the monotonic clock
+	deadline time.Duration // the end of DeliveryTimeout
+}
+
+// explaining is an ExplainTopic in flight.
+type explaining struct {
+	request uint64
+	topic   string
 }
 
 type topicDue struct{}
@@ -24,11 +32,17 @@ func (p *producer) tooEarly(ctx *actors.Context, m *protocol.ProduceRecords, kno
 	if known && !p.awaits(m.Topic) {
 		return false
 	}
-	if len(p.early) == 0 {
-		ctx.After(retryWait, topicDue{})
+	if fault := protocol.CheckTopicName(m.Topic); fault.Failed() {
+		ctx.Send(m.ReplyTo, m.Failed(fault))
+		return true
 	}
-	p.early = append(p.early, early{m, ctx.Mono() + topicWait})
+	if !p.looking {
+		p.looking = true
+		ctx.After(min(retryWait, p.DeliveryTimeout), topicDue{})
+	}
+	p.early = append(p.early, early{m, ctx.Mono() + topicWait, ctx.Mono() + p.DeliveryTimeout})
 	p.buffered += m.Size()
+	p.explain(ctx, m.Topic)
 	return true
 }
 
@@ -40,28 +54,71 @@ func (p *producer) awaits(topic string) bool {
 func (p *producer) lookForTopics(ctx *actors.Context) {
 	waiting := p.early
 	p.early = nil
+	_, explainer := topicExplainer(p.Routes)
 	for _, e := range waiting {
 		t, known := p.Routes.Topic(e.Topic)
-		if !known {
-			t = Topic{}
-		}
-		if p.awaits(e.Topic) || !known && e.until > ctx.Mono() { // the former: it appeared between two looks
+		switch {
+		case known && !p.awaits(e.Topic): // else it appeared between two looks
+			p.buffered -= e.Size()
+			p.place(ctx, e.ProduceRecords, t, e.deadline)
+		case e.deadline <= ctx.Mono():
+			p.failEarly(ctx, e, p.expired(missingTopic(e.Topic)))
+		case !known && e.until <= ctx.Mono() && explainer.Code == protocol.UnsupportedVersion:
+			p.failEarly(ctx, e, missingTopic(e.Topic))
+		default:
 			p.early = append(p.early, e)
-			continue
+			p.explain(ctx, e.Topic)
 		}
-		p.buffered -= e.Size()
-		p.place(ctx, e.ProduceRecords, t)
 	}
-	if len(p.early) > 0 {
-		ctx.After(retryWait, topicDue{})
+	p.looking = len(p.early) > 0
+	if p.looking {
+		ctx.After(min(retryWait, max(0, p.early[0].deadline-ctx.Mono())), topicDue{})
 	}
+}
+
+func missingTopic(name string) protocol.Fault {
+	reason := fmt.Sprintf("topic %q does not exist, or the principal is not authorized to describe it", name)
+	return protocol.Fault{Code: protocol.UnknownTopicOrPartition, Reason: reason}
+}
+
+// explain asks a broker why a topic is unknown, unless that request is in flight.
+func (p *producer) explain(ctx *actors.Context, topic string) {
+	if slices.ContainsFunc(p.explaining, func(e explaining) bool { return e.topic == topic }) {
+		return
+	}
+	if broker, ok := TopicExplainer(p.Routes); ok {
+		request := ctx.Request(broker, &protocol.ExplainTopic{Topic: topic}, topicWait)
+		p.explaining = append(p.explaining, explaining{request, topic})
+	}
+}
+
+// explained fails a topic's orders: at once after a permanent error, and after topicWait if the topic does not exist.
+func (p *producer) explained(ctx *actors.Context, request uint64, f protocol.Fault) {
+	i := slices.IndexFunc(p.explaining, func(e explaining) bool { return e.request == request })
+	if i < 0 {
+		return
+	}
+	topic := p.explaining[i].topic
+	p.explaining = slices.Delete(p.explaining, i, i+1)
+	permanent := f.Code == protocol.TopicAuthorizationFailed || f.Code == protocol.InvalidTopic
+	p.early = slices.DeleteFunc(p.early, func(e early) bool {
+		fails := e.Topic == topic && (permanent || f.Code == protocol.UnknownTopicOrPartition && e.until <= ctx.Mono())
+		if fails {
+			p.failEarly(ctx, e, f)
+		}
+		return fails
+	})
+}
+
+func (p *producer) failEarly(ctx *actors.Context, e early, f protocol.Fault) {
+	p.buffered -= e.Size()
+	ctx.Send(e.ReplyTo, e.Failed(f))
 }
 
 // refuseEarly answers for all that still wait.
 func (p *producer) refuseEarly(ctx *actors.Context, f protocol.Fault) {
 	for _, e := range p.early {
-		p.buffered -= e.Size()
-		ctx.Send(e.ReplyTo, e.ProduceRecords.Failed(f))
+		p.failEarly(ctx, e, f)
 	}
 	p.early = nil
 }

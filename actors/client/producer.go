@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -23,6 +24,8 @@ type Production struct {
 	TransactionalID    string
 	TransactionTimeout time.Duration // after which the broker aborts; 1 min
 	Owner              actors.PID    // of a producer of transactions: is told ProducerEnded; may be zero
+	// Compression is none (the default), gzip, snappy, lz4 or zstd. With any other value, every request fails.
+	Compression string
 }
 
 // Produce is a producer to spawn.
@@ -39,6 +42,8 @@ func Produce(s Production) actors.Spec {
 
 func newProducer(s Production) *producer {
 	p := &producer{Production: s, id: protocol.NoProducerID, queues: map[protocol.TopicPartition]*queue{}, requests: map[uint64]*queue{}}
+	p.codec, _ = record.ParseCodec(s.Compression)
+	p.invalid = CheckCompression(s.Compression)
 	if s.TransactionalID != "" {
 		p.txn, p.epoch = &transactions{}, -1
 	}
@@ -61,6 +66,11 @@ type producer struct {
 	builder  record.Builder // of every batch, for its memory
 	spread   uint32         // of records without key
 	spare    [][]pending    // the memory of queues that ran empty
+
+	codec      record.Codec
+	invalid    error        // of the configuration
+	looking    bool         // topicDue is pending
+	explaining []explaining // at most one for each topic
 }
 
 // queue is one partition.
@@ -75,6 +85,8 @@ type queue struct {
 	room    int  // bytes of a batch, if the topic has refused one as too large; else 0
 	// roomUntil is when larger ones may be tried again.
 	roomUntil time.Duration
+	cause     protocol.Fault // the last retriable error since a batch was appended
+	goneAt    time.Duration  // when its missing topic counts as deleted; 0: it is not missing
 }
 
 // roomWait is how long batches stay small after one was too large: max.message.bytes may be raised.
@@ -125,18 +137,26 @@ func (p *producer) Receive(ctx *actors.Context, msg any) {
 		case protocol.None:
 			p.id = m.ProducerID
 		case protocol.ClusterAuthorizationFailed:
-			p.giveUp(ctx, protocol.Fault{Code: m.Code, Reason: "cannot get a producer id: not authorized to write to any topic"}, math.MaxInt64)
+			reason := "cannot get a producer id: not authorized to write to any topic"
+			if m.Reason != "" {
+				reason += ", and " + m.Reason
+			}
+			p.giveUp(ctx, protocol.Fault{Code: m.Code, Reason: reason}, math.MaxInt64)
 		default:
 			p.askLater(ctx)
 		}
+	case *protocol.TopicExplained:
+		p.explained(ctx, m.ID, m.Fault)
 	case actors.RequestTimedOut:
+		p.explained(ctx, m.ID, protocol.Fault{Code: protocol.RequestTimedOut})
 		if m.ID == p.asking {
 			p.asking = 0
 			p.askLater(ctx)
 		} else if q := p.requests[m.ID]; q != nil {
 			delete(p.requests, m.ID)
 			q.request = 0
-			p.failed(ctx, q, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "timed out waiting for the partition"}, q.failed)
+			silent := protocol.Fault{Code: protocol.RequestTimedOut, Reason: "timed out waiting for the partition"}
+			p.failed(ctx, q, silent, q.failed)
 		}
 	case againDue:
 		m.q.waits = false
@@ -178,15 +198,16 @@ func (p *producer) EndTurn(ctx *actors.Context) {
 
 func (p *producer) ask(ctx *actors.Context) {
 	if p.asking == 0 && !p.waits {
-		p.asking = ctx.Request(p.Routes.ProducerIDs(), &protocol.TakeProducerID{}, p.RequestTimeout)
+		wait := p.untilExpiry(ctx.Mono(), p.RequestTimeout)
+		p.asking = ctx.Request(p.Routes.ProducerIDs(), &protocol.TakeProducerID{}, wait)
 	}
 }
 
 // askLater asks again after a while. Those whose time is over meanwhile are given up.
 func (p *producer) askLater(ctx *actors.Context) {
 	p.waits = true
-	ctx.After(retryWait, askDue{})
-	p.giveUp(ctx, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "no producer id"}, ctx.Mono())
+	p.giveUp(ctx, p.expired(protocol.Fault{Code: protocol.RequestTimedOut, Reason: "no producer id"}), ctx.Mono())
+	ctx.After(p.untilExpiry(ctx.Mono(), retryWait), askDue{})
 }
 
 // giveUp fails the records that wait for a producer id and have no more time than until.
@@ -207,22 +228,26 @@ func (p *producer) giveUp(ctx *actors.Context, f protocol.Fault, until time.Dura
 func (p *producer) take(ctx *actors.Context, m *protocol.ProduceRecords) {
 	t, known := p.Routes.Topic(m.Topic)
 	switch {
+	case p.invalid != nil:
+		fault := protocol.Fault{Code: protocol.UnsupportedCompressionType, Reason: p.invalid.Error()}
+		ctx.Send(m.ReplyTo, m.Failed(fault))
 	case len(m.Records) == 0:
 		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{}))
 	case p.buffered > 0 && p.buffered+m.Size() > p.BufferBytes:
 		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "too many unacknowledged records"}))
 	case !p.tooEarly(ctx, m, known):
-		p.place(ctx, m, t)
+		p.place(ctx, m, t, ctx.Mono()+p.DeliveryTimeout)
 	}
 }
 
 // place puts the records of an order into the queues of their partitions. A topic without partitions is none.
-func (p *producer) place(ctx *actors.Context, m *protocol.ProduceRecords, t Topic) {
+func (p *producer) place(ctx *actors.Context, m *protocol.ProduceRecords, t Topic, deadline time.Duration) {
 	if t.Partitions == 0 || m.Partition >= t.Partitions || m.Partition < protocol.AnyPartition {
-		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.UnknownTopicOrPartition}))
+		reason := fmt.Sprintf("topic %q has no partition %d", m.Topic, m.Partition)
+		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.UnknownTopicOrPartition, Reason: reason}))
 		return
 	}
-	o := &order{m, m.Failed(protocol.Fault{}), len(m.Records), ctx.Now().UnixMilli(), ctx.Mono() + p.DeliveryTimeout}
+	o := &order{m, m.Failed(protocol.Fault{}), len(m.Records), ctx.Now().UnixMilli(), deadline}
 	if m.Stamped {
 		o.now = 0
 	}
@@ -278,31 +303,39 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 	if q.request != 0 || q.waits || len(q.records) == 0 {
 		return
 	}
+	left := q.timeLeft(ctx.Mono())
+	if left == 0 {
+		p.expire(ctx, q)
+		return
+	}
 	if q.sent == 0 {
 		q.use(p.id, p.epoch)
 		q.sent = fill(q.records, cmp.Or(q.room, p.BatchBytes))
+	}
+	leader, code := p.Routes.Leader(q.tp)
+	if code != protocol.None {
+		p.failed(ctx, q, protocol.Fault{Code: code}, q.unsent)
+		return
 	}
 	batch, memory, err := p.build(q)
 	if err != nil {
 		p.failed(ctx, q, protocol.Fault{Code: protocol.InvalidRecord, Reason: err.Error()}, q.unsent)
 		return
 	}
-	leader, code := p.Routes.Leader(q.tp)
-	fault := protocol.Fault{Code: code}
-	var admitted []byte
-	if !fault.Failed() {
-		admitted, fault = p.Routes.Admit(q.tp, batch, ctx.Now())
-	}
+	admitted, fault := p.Routes.Admit(q.tp, batch, ctx.Now())
 	if fault.Failed() {
 		memory.Release()
 		p.failed(ctx, q, fault, q.unsent)
 		return
 	}
-	m := &protocol.Produce{Partition: q.tp, LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: ctx.Mono() + p.RequestTimeout, Batch: admitted, Release: memory}
+	m := &protocol.Produce{
+		Partition: q.tp, LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Batch: admitted, Release: memory,
+		Deadline: ctx.Mono() + min(p.RequestTimeout, left-left/4), // leaves time for the broker's own error
+	}
 	if p.txn != nil {
 		m.TransactionalID, m.TransactionVersion = p.TransactionalID, transactionVersion
 	}
-	q.request = ctx.Request(leader, m, p.RequestTimeout+answerGrace)
+	q.request = ctx.Request(leader, m, min(p.RequestTimeout+answerGrace, left))
 	p.requests[q.request] = q
 }
 
@@ -310,6 +343,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 func (p *producer) build(q *queue) (record.Batch, *buffer.Buffer, error) {
 	p.builder.Begin(record.Options{
 		Idempotent: true, ProducerID: int64(q.id), Epoch: int16(q.epoch), BaseSequence: q.next, Transactional: p.txn != nil,
+		Codec: p.codec,
 	})
 	var headers []record.Header
 	for _, at := range q.records[:q.sent] {
@@ -341,6 +375,7 @@ func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced)
 		return
 	}
 	q.appended(q.sent)
+	q.cause, q.goneAt = protocol.Fault{}, 0
 	if len(q.records) > q.sent && ctx.Mono() >= q.roomUntil { // while the leader is known to answer: a batch of unknown fate cannot be split
 		q.room = 0
 	}
@@ -352,10 +387,16 @@ func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced)
 
 // failed tries the batch again or gives it up.
 func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault, judge func(code protocol.Code, late bool) verdict) {
-	switch judge(f.Code, ctx.Mono() >= q.records[0].of.deadline || p.txn != nil && p.txn.fault.Failed()) {
+	left, gone := q.timeLeft(ctx.Mono()), p.topicGone(ctx.Mono(), q)
+	if gone {
+		f.Reason = fmt.Sprintf("topic %q was deleted, or the principal lost access to it", q.records[0].of.Topic)
+	} else if left == 0 && f.Code.Retriable() {
+		f = p.expired(f)
+	}
+	switch judge(f.Code, left == 0 || gone || p.txn != nil && p.txn.fault.Failed()) {
 	case again:
-		q.waits = true
-		ctx.After(retryWait, againDue{q})
+		q.waits, q.cause = true, f
+		ctx.After(retryAfter(left), againDue{q})
 	case lost:
 		if q.id == p.id && p.txn == nil { // the next transaction has another epoch
 			p.id = protocol.NoProducerID

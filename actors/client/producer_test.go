@@ -164,8 +164,9 @@ func TestAfterAnUnknownFateAnotherIDGoesOn(t *testing.T) {
 	w := newWriter(t, Production{DeliveryTimeout: time.Second, RequestTimeout: 2 * time.Second})
 	w.order(1, "a")
 	w.sent()
+	w.Advance(time.Second / 2)
 	w.order(2, "b")
-	r := actortest.Take[*protocol.RecordsProduced](t, w.Advance(2*time.Second+answerGrace))
+	r := actortest.Take[*protocol.RecordsProduced](t, w.Advance(time.Second/2))
 	if r.ID != 1 || r.Code != protocol.RequestTimedOut {
 		t.Errorf("%+v", r)
 	}

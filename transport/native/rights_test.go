@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
@@ -52,7 +53,14 @@ func TestApplicationsNeedRights(t *testing.T) {
 		}
 		return reply.(*protocol.RecordsProduced).Fault
 	}
+	if f := produce(); f.Code != protocol.TopicAuthorizationFailed {
+		t.Errorf("without DESCRIBE: %+v", f)
+	}
 	allow(kadm.NewACLs().Topics("t").Operations(kadm.OpDescribe))
+	testkit.Until(t, "the topic's route", func() bool {
+		_, known := c.Routes().Topic("t")
+		return known
+	})
 	if f := produce(); f.Code != protocol.ClusterAuthorizationFailed {
 		t.Errorf("without the right to write anything it has no use for a producer id (KIP-679): %+v", f)
 	}
