@@ -12,7 +12,7 @@ import (
 func (n *Node) applicationTerms() *native.Terms {
 	return &native.Terms{
 		Principal: n.settings.String("peer.client.principal"), Policy: n.settings.Rights, Image: n.images.Load,
-		Usage: n.server.Usage, Audit: n.audit.sink, Incidents: n.incidents.Add,
+		Usage: n.server.Usage, Audit: n.audit.sink, Incidents: n.incidents.Add, Traffic: n.server.Traffic(),
 		Denied: func() { n.server.Metrics.Denied.Add(1) }, Throttled: n.server.Metrics.Throttle,
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/transport/internal/activity"
 )
 
 // relayWait is how long the router waits for a response. By then the connection has told the client that none comes.
@@ -15,6 +16,8 @@ const relayWait = 10 * time.Minute
 type relayed struct {
 	protocol.Head // as the request came
 	by            *caller
+	connection    *activity.Connection // nil if traffic is not recorded
+	requestSummary
 }
 
 // response is any message that embeds protocol.Answer.
@@ -29,7 +32,11 @@ func (r *router) relay(ctx *actors.Context, to actors.PID, m actors.Command, hea
 		ctx.Send(to, m)
 		return
 	}
-	request := relayed{Head: *head, by: by}
+	request := relayed{Head: *head, by: by, connection: r.connections[head.ReplyTo.ID()]}
+	request.requestSummary = r.summarize(m)
+	if _, fetch := m.(*protocol.FetchRecords); fetch && request.connection != nil {
+		request.connection.AddFetches(1, ctx.Mono())
+	}
 	r.relayed[ctx.Request(to, m, relayWait)] = request
 }
 
@@ -42,6 +49,9 @@ func (r *router) respond(ctx *actors.Context, m response) {
 	delete(r.relayed, m.CorrelationID())
 	if batches, ok := m.(actors.Sized); ok {
 		request.by.use(ctx, protocol.QuotaFetch, float64(batches.Size()))
+	}
+	if request.connection != nil {
+		request.noteResponse(ctx, m)
 	}
 	m.SetCorrelationID(request.ID)
 	ctx.Send(request.ReplyTo, m)

@@ -102,7 +102,7 @@ func (r *router) deny(ctx *actors.Context, msg any, by *caller) bool {
 	fault := protocol.Fault{Code: code}
 	if at := slices.IndexFunc(wants, func(want acl.Action) bool { return !by.decide(img, want).Allowed }); at >= 0 {
 		fault = by.denial(img, msg, wants[at])
-		r.tellDenied(ctx, reflect.TypeOf(msg).Elem().Name(), by, wants[at], by.decide(img, wants[at]))
+		r.tellDenied(ctx, requestName(msg), by, wants[at], by.decide(img, wants[at]))
 	}
 	if fault.Failed() {
 		fail(ctx, msg, fault)

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/transport/internal/activity"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
@@ -28,6 +29,7 @@ func NewRouter(name string, routes client.Routes, rackAware bool, terms *Terms) 
 		return &router{
 			routes: routes, rackAware: rackAware, terms: terms, image: image.Empty(),
 			followers: map[uint64]following{}, latest: map[string]uint64{}, relayed: map[uint64]relayed{},
+			connections: map[string]*activity.Connection{},
 		}
 	}}
 }
@@ -53,6 +55,8 @@ type router struct {
 	admitting int // bytes
 	looks     actors.Offloads
 	relayed   map[uint64]relayed // by the router's own request
+
+	connections map[string]*activity.Connection // by the ID of the connection's actor
 }
 
 type (
@@ -77,7 +81,9 @@ type (
 func (r *router) Receive(ctx *actors.Context, msg any) {
 	var by *caller
 	if m, ok := msg.(*peer.FromApplication); ok {
-		if msg, by = m.Question, newCaller(r.terms, m); r.deny(ctx, msg, by) {
+		msg, by = m.Question, newCaller(r.terms, m)
+		r.noteRequest(ctx, msg, by)
+		if r.deny(ctx, msg, by) {
 			return
 		}
 		by.correct(ctx.Mono(), msg)
@@ -101,10 +107,12 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 		r.respond(ctx, m)
 	case actors.RequestTimedOut:
 		delete(r.relayed, m.ID)
+	case actors.Terminated:
+		r.noteClosed(m.Who)
 	case held:
 		ctx.Send(m.to, m.answer)
 	case *protocol.HeartbeatConsumer:
-		r.coordinate(ctx, m.GroupID, m)
+		r.coordinate(ctx, m.GroupID, m, &m.Head, by)
 	case *protocol.HeartbeatStreams:
 		r.heartbeatStreams(ctx, m)
 	case *protocol.CreateTopics:
@@ -112,13 +120,13 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	case *protocol.DeleteRecords:
 		r.purge(ctx, m, by)
 	case *protocol.FetchOffsets:
-		r.coordinate(ctx, m.GroupID, m)
+		r.coordinate(ctx, m.GroupID, m, &m.Head, by)
 	case *protocol.CommitOffsets:
-		r.coordinate(ctx, m.GroupID, m)
+		r.coordinate(ctx, m.GroupID, m, &m.Head, by)
 	case *protocol.InitTransactions:
-		r.transact(ctx, m.TransactionalID, m)
+		r.transact(ctx, m.TransactionalID, m, &m.Head, by)
 	case *protocol.EndTransaction:
-		r.transact(ctx, m.TransactionalID, m)
+		r.transact(ctx, m.TransactionalID, m, &m.Head, by)
 	case *protocol.TakeProducerID:
 		ctx.Send(r.routes.ProducerIDs(), m)
 	case *protocol.FollowRoutes:
@@ -169,9 +177,12 @@ func (r *router) produce(ctx *actors.Context, a *admitted) {
 	if !a.fault.Failed() {
 		var leader actors.PID
 		if leader, a.fault.Code = r.routes.Leader(a.Partition); a.fault.Code == protocol.None {
-			ctx.Send(leader, a.Produce)
+			r.relay(ctx, leader, a.Produce, &a.Head, a.by)
 			return
 		}
+	}
+	if a.by != nil {
+		a.by.noteFault(ctx, r.summarize(a.Produce), a.fault)
 	}
 	refuse(ctx, a.Produce, a.fault)
 }
@@ -182,22 +193,22 @@ func refuse(ctx *actors.Context, m *protocol.Produce, f protocol.Fault) {
 	ctx.Send(to, answer)
 }
 
-func (r *router) coordinate(ctx *actors.Context, group string, m actors.Refusable) {
+func (r *router) coordinate(ctx *actors.Context, group string, m peer.Question, head *protocol.Head, by *caller) {
 	shard, code := r.routes.Coordinator(group)
 	if code != protocol.None {
 		ctx.Send(m.Refused(actors.RefusedUnknown)) // who asks comes back
 		return
 	}
-	ctx.Send(shard, m)
+	r.relay(ctx, shard, m, head, by)
 }
 
-func (r *router) transact(ctx *actors.Context, id string, m actors.Refusable) {
+func (r *router) transact(ctx *actors.Context, id string, m peer.Question, head *protocol.Head, by *caller) {
 	shard, code := r.routes.Transactions(id)
 	if code != protocol.None || id == "" {
 		ctx.Send(m.Refused(actors.RefusedUnknown))
 		return
 	}
-	ctx.Send(shard, m)
+	r.relay(ctx, shard, m, head, by)
 }
 
 // follow answers at once what is news to who asks, and else with the next image. Who asks again is answered what it asked before: nobody takes the place

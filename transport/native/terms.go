@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/incident"
 	"github.com/troupe-broker/troupe/cluster/quota"
+	"github.com/troupe-broker/troupe/transport/internal/activity"
 )
 
 // Listener is what the audit trail calls the port by which applications come.
@@ -33,6 +34,9 @@ type Terms struct {
 	Incidents func(incident.Incident)
 	Denied    func()
 	Throttled func(key protocol.QuotaKey, wait time.Duration)
+
+	// Traffic, unless nil, records requests for metrics and `troupe why`: see api.Server.Traffic.
+	Traffic *activity.Sink
 }
 
 // Usage counts what all clients of a node use, whichever way they come: see api.Usage.

@@ -29,6 +29,7 @@ type Connection struct {
 	api           string
 	requested     time.Duration
 	fetching      bool // a Fetch request waits for its response
+	fetches       int  // in flight on a native connection
 	fetched       time.Duration
 	positions     map[Partition]*position
 	commitsGroups bool
@@ -77,6 +78,14 @@ func (c *Connection) Fetched(now time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fetching, c.fetched = false, now
+}
+
+// AddFetches notes the start (1) or end (-1) of a fetch on a native connection, which has one for each partition.
+func (c *Connection) AddFetches(n int, now time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.fetches += n
+	c.fetched = now
 }
 
 // Reached notes the next offset that the client will fetch, or that its group has committed.
@@ -165,7 +174,7 @@ func (c *Connection) describe(q Query, isNamed func(Identity) bool, now time.Dur
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	seen := Seen{Identity: c.who, Age: now - c.opened, API: c.api, Idle: now - c.requested}
-	if !c.fetching {
+	if !c.fetching && c.fetches == 0 {
 		seen.FetchIdle = now - c.fetched
 	}
 	_, member := slices.BinarySearch(q.Clients, c.who.Client)
