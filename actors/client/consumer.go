@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/client/internal/dispatch"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -34,6 +35,10 @@ type Consumption struct {
 	InstanceID    string        // of a static member (KIP-345)
 	ClientID      string        // what descriptions of the group show; the consumer's name
 	Assignor      string        // of the server; its default
+
+	// A Dispatcher sets these.
+	subscribed func() []string // replaces Topics
+	startFrom  Position
 }
 
 // MembersMax bounds the actors of one consumer.
@@ -89,6 +94,7 @@ type consumer struct {
 	fetches  map[uint64]*owned // by request
 	leaving  bool
 	over     bool
+	standby  bool
 	askers   []*protocol.StopConsuming // at most askersMax
 
 	// Membership.
@@ -111,6 +117,9 @@ type consumer struct {
 	commitTimer actors.TimerID
 	// undecided are partitions with offsets in a transaction that may yet be committed, and the producers of these: until then nobody knows where the group is.
 	undecided map[protocol.TopicPartition][]actors.PID
+
+	beatFailing, locateFailing, commitFailing trouble
+	fetchWarnAt                               time.Duration
 }
 
 // askersMax bounds those who wait for the end; others are answered at once that it is on its way.
@@ -128,6 +137,7 @@ const (
 // owned is one partition that the group gave to the consumer.
 type owned struct {
 	lane
+	account
 	tp       protocol.TopicPartition
 	topic    string
 	phase    phase
@@ -140,6 +150,8 @@ type owned struct {
 	waits    bool   // for a timer, to fetch again
 	strict   bool   // the leader is asked: a follower does not have what is read next, or did not give it; while both fail they take turns
 	deadline time.Duration
+	search   *search // not nil until a requested Position is found
+	failing  trouble // of fetches
 }
 
 // Private messages: timers.
@@ -167,6 +179,15 @@ func (c *consumer) Receive(ctx *actors.Context, msg any) {
 		c.start(ctx)
 	case *protocol.Acknowledge:
 		c.acknowledged(ctx, m)
+	case dispatch.Progress:
+		c.progressed(ctx, m)
+	case seek:
+		c.seek(ctx, m)
+	case standby:
+		c.standby = bool(m)
+		c.beat(ctx)
+	case *protocol.OffsetFound:
+		c.fetched(ctx, &protocol.RecordsFetched{Answer: m.Answer, Fault: m.Fault, Offset: m.Offset})
 	case *protocol.RecordsFetched:
 		c.fetched(ctx, m)
 	case *protocol.ConsumerHeartbeat:

@@ -18,11 +18,15 @@ func (c *consumer) read(ctx *actors.Context, o *owned) {
 	if o.phase != reading || o.lease == 0 || o.fetch != 0 || o.waits || len(o.buffer) > 0 {
 		return
 	}
+	if o.search != nil {
+		c.searchNext(ctx, o)
+		return
+	}
 	follower := o.position >= 0 && !o.strict // only the leader knows where a partition begins and ends
 	reader, code := c.Routes.Reader(o.tp, follower)
 	if code != protocol.None {
 		o.strict = false // a leader that cannot be asked has had its turn
-		c.readLater(ctx, o)
+		c.fetchFailed(ctx, o, code)
 		return
 	}
 	m := &protocol.FetchRecords{Partition: o.tp, Offset: o.position, MaxBytes: c.FetchBytes, Committed: c.ReadCommitted, Deadline: ctx.Mono() + fetchWait, Follower: follower}
@@ -56,6 +60,8 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 	o.fetch = 0
 	switch {
 	case o.phase != reading:
+	case o.search != nil:
+		c.searched(ctx, o, m.Offset, m.Fault)
 	case m.DivergingEnd != nil:
 		c.diverged(ctx, o, *m.DivergingEnd)
 	case m.Code == protocol.OffsetOutOfRange && o.position >= 0 && !o.strict:
@@ -72,8 +78,9 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 		c.unreadable(ctx, o, m.Code, cmp.Or(m.Reason, "cannot read the partition"))
 	case m.Failed():
 		o.strict = !o.strict && m.Code != protocol.ThrottlingQuotaExceeded // Source: FetchCollector.handleInitializeErrors
-		c.readLater(ctx, o)
+		c.fetchFailed(ctx, o, m.Code)
 	default:
+		o.failing = trouble{}
 		c.arrived(ctx, o, m)
 	}
 }
@@ -147,15 +154,18 @@ func (c *consumer) goBack(ctx *actors.Context, o *owned, offset int64, epoch pro
 // pump delivers to one actor what its credit allows, its partitions by turns.
 func (c *consumer) pump(ctx *actors.Context, by int) {
 	h := &c.crew[by]
-	for idle, n := 0, len(c.owned); idle < n && h.credit.records > 0 && h.credit.bytes > 0; {
+	for idle, n := 0, len(c.owned); idle < n; {
 		h.turn = (h.turn + 1) % n
 		o := c.owned[h.turn]
 		idle++
 		if o.by != by || o.phase != reading || !o.opened || o.unplaced || o.lease == 0 || len(o.buffer) == 0 {
 			continue
 		}
+		if !c.creditOf(o).available() {
+			continue
+		}
 		idle = 0
-		records, next := o.deliver(&h.credit, deliverMax)
+		records, next := o.deliver(c.creditOf(o), deliverMax)
 		ctx.Send(h.pid, &protocol.Delivered{Lease: c.leaseOf(ctx, o), MemberEpoch: c.epoch, Records: records, Next: next, From: records[0].Offset})
 		c.read(ctx, o)
 	}
@@ -167,11 +177,10 @@ func (c *consumer) acknowledged(ctx *actors.Context, m *protocol.Acknowledge) {
 	if o == nil || o.lease != m.Number {
 		return // the lease is over
 	}
-	h := &c.crew[o.by]
-	o.acknowledge(m.Next, &h.credit)
+	o.acknowledge(m.Next, c.creditOf(o))
 	if o.phase == revoking {
 		if m.Release {
-			o.drop(&h.credit)
+			o.drop(c.creditOf(o))
 		}
 		c.settle(ctx, o)
 	}
@@ -201,6 +210,7 @@ func (c *consumer) renew(ctx *actors.Context, o *owned) {
 	}
 	if c.assignTo(o, by); o.exact {
 		c.locateAgain(ctx, o)
+		c.pump(ctx, by)
 		return
 	}
 	ctx.After(retryWait, renewDue{o, o.lease})

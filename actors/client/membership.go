@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/client/internal/dispatch"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -71,6 +72,7 @@ func (c *consumer) beat(ctx *actors.Context) {
 	}
 	m := &protocol.HeartbeatConsumer{Member: c.member(), MemberEpoch: c.epoch, RebalanceTimeout: -1}
 	c.saying = c.holding()
+	c.updateTopics()
 	if c.full || c.epoch == 0 {
 		m.RebalanceTimeout = c.RevokeWait + commitGrace
 		m.Topics, m.TopicsSet, m.Assignor = slices.Clone(c.Topics), true, c.Assignor
@@ -79,6 +81,20 @@ func (c *consumer) beat(ctx *actors.Context) {
 		m.Owned, m.OwnedSet = c.saying, true
 	}
 	c.beating = ctx.Request(shard, m, coordinatorWait)
+}
+
+// updateTopics follows a subscription that changes.
+func (c *consumer) updateTopics() {
+	if c.subscribed == nil {
+		return
+	}
+	var topics []string
+	if !c.standby {
+		topics = c.subscribed()
+	}
+	if !slices.Equal(topics, c.Topics) {
+		c.Topics, c.full = topics, true
+	}
 }
 
 func (c *consumer) goodbye() *protocol.HeartbeatConsumer {
@@ -120,6 +136,7 @@ func (c *consumer) heard(ctx *actors.Context, m *protocol.ConsumerHeartbeat) {
 	case c.leaving && len(c.owned) == 0 && (m.MemberEpoch < 0 || Fences(m.Code)):
 		c.end(ctx, protocol.Fault{})
 	case Retries(m.Code):
+		c.coordinatorFailed(ctx, &c.beatFailing, "send a heartbeat", m.Code)
 		c.full = true
 		c.beatTimer = ctx.After(retryWait, beatDue{})
 	case Fences(m.Code):
@@ -128,6 +145,7 @@ func (c *consumer) heard(ctx *actors.Context, m *protocol.ConsumerHeartbeat) {
 		c.end(ctx, m.Fault)
 	default:
 		c.epoch, c.said, c.full = m.MemberEpoch, c.saying, false
+		c.beatFailing = trouble{}
 		if m.AssignmentSet {
 			c.setTarget(m.Assignment)
 		}
@@ -244,7 +262,7 @@ func (c *consumer) revoke(ctx *actors.Context, o *owned) {
 // expire waits no longer for an actor's acknowledgements.
 func (c *consumer) expire(ctx *actors.Context, o *owned) {
 	if o.phase == revoking {
-		o.drop(&c.crew[o.by].credit)
+		o.drop(c.creditOf(o))
 		c.settle(ctx, o)
 		c.pump(ctx, o.by)
 	}
@@ -285,6 +303,7 @@ func (c *consumer) withdraw(o *owned) {
 		return
 	}
 	o.lease = 0
+	c.setAccount(o, false, dispatch.Amount{})
 	if o.begun {
 		o.drop(&c.crew[o.by].credit)
 	}

@@ -50,6 +50,8 @@ func (c *consumer) located(ctx *actors.Context, m *protocol.OffsetsFetched) {
 		for i, o := range c.wanted {
 			if row := &m.Offsets[i]; o.phase == locating && row.Code == protocol.None {
 				c.place(ctx, o, row.Offset, row.LeaderEpoch)
+			} else if o.phase == locating {
+				c.coordinatorFailed(ctx, &c.locateFailing, "get the committed offset of "+o.topic, row.Code)
 			}
 		}
 	}
@@ -69,7 +71,14 @@ func (c *consumer) locateAgain(ctx *actors.Context, o *owned) {
 
 // place begins at an offset of the group or, if that is -1, where the reader says that the partition begins or ends.
 func (c *consumer) place(ctx *actors.Context, o *owned, offset int64, epoch protocol.LeaderEpoch) {
-	o.phase = reading
+	o.phase, c.locateFailing = reading, trouble{}
+	if o.search == nil && offset < 0 && !o.begun && c.startFrom != (Position{}) {
+		o.search = &search{Position: c.startFrom}
+	}
+	if o.search != nil {
+		c.read(ctx, o)
+		return
+	}
 	if offset < 0 && o.begun {
 		o.lane.begin(o.acked, o.epochs.before(o.acked)) // nothing was ever committed
 		c.give(ctx, o)
@@ -170,8 +179,12 @@ func (c *consumer) committed(ctx *actors.Context, m *protocol.OffsetsCommitted) 
 			c.beat(ctx)
 			again = true
 		default: // of a topic that is deleted, too: then the partition is soon revoked
+			c.coordinatorFailed(ctx, &c.commitFailing, "commit an offset of "+o.topic, code)
 			again = true
 		}
+	}
+	if !again {
+		c.commitFailing = trouble{}
 	}
 	if again {
 		c.commitFailed(ctx)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -33,6 +34,8 @@ type transactions struct {
 	waits    bool                 // for steerDue
 
 	epochs map[protocol.TopicPartition]protocol.LeaderEpoch // see Written.Epochs
+	// stuckSince is when the first of the present series of requests to the coordinator failed; 0: none has.
+	stuckSince time.Duration
 }
 
 // txnStage is how far a producer is with its transaction.
@@ -181,7 +184,11 @@ func (p *producer) committed(ctx *actors.Context, w *within, codes []protocol.Co
 	case comesBack(code) && !p.txn.fault.Failed() && ctx.Mono() < p.txn.deadline:
 		ctx.After(retryWait, withinDue{w})
 	default:
-		p.done(ctx, protocol.Fault{Code: code, Reason: "cannot commit the consumed offset: its partition may have been assigned to another consumer"})
+		reason := "cannot commit the consumed offset"
+		if Fences(code) {
+			reason += ": its partition was reassigned, or an earlier record is not acknowledged or committed"
+		}
+		p.done(ctx, protocol.Fault{Code: code, Reason: reason})
 	}
 }
 
@@ -213,7 +220,25 @@ func (p *producer) steer(ctx *actors.Context) {
 	t.request, t.attempts = ctx.Request(shard, m, coordinatorWait), t.attempts+1
 }
 
+// expireWaiting fails the transactions that have not begun, once the coordinator has been unavailable for
+// DeliveryTimeout. Tasks of Streams keep waiting, since they would only repeat theirs.
+func (p *producer) expireWaiting(ctx *actors.Context) {
+	t := p.txn
+	t.stuckSince = cmp.Or(t.stuckSince, ctx.Mono())
+	placed := slices.ContainsFunc(t.waiting, func(m *protocol.Transact) bool { return m.Placed })
+	if ctx.Mono()-t.stuckSince < p.DeliveryTimeout || placed {
+		return
+	}
+	fault := protocol.Fault{Code: protocol.RequestTimedOut, Reason: "the transaction coordinator is unavailable"}
+	for _, w := range consumersOf(t.waiting) { // without the producer, whose open transaction is still undecided
+		ctx.Send(w.consumer, &decided{done: w.done})
+	}
+	respond(ctx, t.waiting, fault)
+	t.waiting, t.alone = nil, 0
+}
+
 func (p *producer) steerLater(ctx *actors.Context) {
+	p.expireWaiting(ctx)
 	p.txn.waits = true
 	ctx.After(retryWait, steerDue{})
 }
@@ -230,6 +255,7 @@ func (p *producer) silent(ctx *actors.Context, id uint64) bool {
 		return false
 	}
 	t.request = 0
+	p.expireWaiting(ctx)
 	p.steer(ctx)
 	return true
 }
@@ -247,7 +273,7 @@ func (p *producer) steered(ctx *actors.Context, request uint64, f protocol.Fault
 		p.steerLater(ctx)
 	case !f.Failed():
 		p.id, p.epoch = id, epoch
-		t.stage = ready
+		t.stage, t.stuckSince = ready, 0
 		p.decided(ctx)
 	case t.stage == committing && !t.doubts(f.Code):
 		t.stage, t.fault = aborting, f
@@ -296,6 +322,10 @@ func settle(ctx *actors.Context, group []*protocol.Transact, f protocol.Fault) {
 	for _, w := range consumersOf(group) {
 		ctx.Send(w.consumer, &decided{producer: ctx.Self(), done: w.done, committed: !f.Failed()})
 	}
+	respond(ctx, group, f)
+}
+
+func respond(ctx *actors.Context, group []*protocol.Transact, f protocol.Fault) {
 	for _, m := range group {
 		if !m.ReplyTo.IsZero() { // who is done with records need not know: they come again
 			ctx.Send(m.ReplyTo, m.Failed(f))

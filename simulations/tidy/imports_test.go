@@ -34,6 +34,7 @@ var rooms = map[string][]string{
 	"actors/protocol":   {"actors", "actors/buffer", "actors/codec", "actors/invariant"},
 	"actors/client": {
 		"actors", "actors/buffer", "actors/internal/murmur", "actors/invariant", "actors/protocol", "actors/record",
+		"actors/client/internal/dispatch",
 	},
 	"actors/streams": {
 		"actors/internal/murmur", "actors/mutation", "actors/streams/internal/lossy", "actors/streams/state",

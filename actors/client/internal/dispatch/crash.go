@@ -1,0 +1,93 @@
+package dispatch
+
+import (
+	"slices"
+	"time"
+)
+
+// patienceMin is the least time that workers get to acknowledge their deliveries after one of them has panicked.
+const patienceMin = time.Second
+
+// suspicion is panics of actors to which a handler passes deliveries. Nothing says which deliveries they had: those
+// that stay unacknowledged after the others are taken for lost.
+type suspicion struct {
+	panics  int
+	outcome Outcome // with the least blame of all
+	until   time.Duration
+}
+
+// Crashed says that a handler has lost all its deliveries. The outcome applies to the running one, or to the only one.
+func (m *Machine) Crashed(now time.Duration, handler any, o Outcome) {
+	lost := m.matching(func(d *Delivery) bool { return d.Handler == handler })
+	culprit := slices.IndexFunc(lost, func(d *Delivery) bool { return d.running })
+	if culprit < 0 && len(lost) > 1 {
+		o.Blame = min(o.Blame, Unavailable)
+	}
+	for i, d := range lost {
+		own := o
+		if i != max(culprit, 0) {
+			own.Blame = Interrupted
+		}
+		m.Lost(now, d, own)
+	}
+}
+
+// Lost says that the handler of a delivery will not return from it.
+func (m *Machine) Lost(now time.Duration, d *Delivery, o Outcome) {
+	m.Fail(now, d, o)
+	m.stopRunning(now, d)
+}
+
+// Passed says that no handler is still at a delivery up to sequence. Those that have not returned have therefore
+// failed.
+func (m *Machine) Passed(now time.Duration, sequence uint64, o Outcome) {
+	lost := m.matching(func(d *Delivery) bool { return d.running && d.Sequence <= sequence })
+	for _, d := range lost {
+		m.Lost(now, d, o)
+	}
+}
+
+// RunsSince reports whether a delivery that was sent before a time has not returned.
+func (m *Machine) RunsSince(before time.Duration) bool {
+	return len(m.matching(func(d *Delivery) bool { return d.running && d.sentAt < before })) > 0
+}
+
+// Suspect says that a worker of a handler has panicked. It reports whether a delivery may be lost.
+func (m *Machine) Suspect(now time.Duration, handler any, o Outcome) bool {
+	suspects := m.matching(func(d *Delivery) bool { return d.Handler == handler && d.Open() })
+	if len(suspects) == 0 {
+		return false
+	}
+	for _, d := range suspects {
+		d.suspect = true
+	}
+	if m.suspicion.panics > 0 {
+		o.Blame = min(o.Blame, m.suspicion.outcome.Blame)
+	}
+	m.suspicion = suspicion{panics: m.suspicion.panics + 1, outcome: o, until: now + m.patience()}
+	return true
+}
+
+// patience is how long a handler that is at work is likely to stay silent.
+func (m *Machine) patience() time.Duration { return max(patienceMin, 2*m.slowestAck) }
+
+func (m *Machine) resolveSuspicion(now time.Duration) {
+	if m.suspicion.panics == 0 || now < m.suspicion.until {
+		return
+	}
+	var lost []*Delivery
+	for _, d := range m.matching(func(d *Delivery) bool { return d.suspect }) {
+		d.suspect = false
+		if !d.running {
+			lost = append(lost, d)
+		}
+	}
+	o := m.suspicion.outcome
+	if len(lost) > m.suspicion.panics {
+		o.Blame = Unavailable // the retries come one at a time, and show which it is
+	}
+	for _, d := range lost {
+		m.Fail(now, d, o)
+	}
+	m.suspicion = suspicion{}
+}

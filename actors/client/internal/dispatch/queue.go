@@ -1,0 +1,44 @@
+package dispatch
+
+import "github.com/troupe-broker/troupe/actors/protocol"
+
+// spareDeliveries is how many deliveries of a record are left for restarts, in a share group that would discard it.
+const spareDeliveries = 2
+
+// Settlement tells a share group the outcome of the offsets from First to Last, inclusive.
+type Settlement struct {
+	Number      uint64
+	First, Last int64
+	Type        protocol.AckType
+}
+
+// releases reports whether a failed record goes back to the share group. Otherwise the member keeps and retries it.
+func (g *Grant) releases() bool {
+	return g != nil && (g.DeadLetters || g.Deliveries+spareDeliveries < g.DeliveryLimit)
+}
+
+// exhausted reports whether the share group is to dead-letter a record that has failed alone.
+func (g *Grant) exhausted(blame Blame) bool {
+	return g != nil && g.DeadLetters && (blame == Rejected || g.Deliveries >= g.DeliveryLimit)
+}
+
+func (s *source) earlierDeliveries() int {
+	if s.grant == nil {
+		return 0
+	}
+	return s.grant.Deliveries - 1
+}
+
+// reportAcquisition gives back what a hung handler would hold up, and closes an acquisition that is settled.
+func (m *Machine) reportAcquisition(s *source) {
+	for j := s.first; j != nil && m.Standby(); {
+		next := j.next
+		if j.state == waiting {
+			m.finish(j, protocol.AckRelease)
+		}
+		j = next
+	}
+	if s.first == nil {
+		m.Close(s.lease.Number, false)
+	}
+}
