@@ -23,10 +23,11 @@ type position struct {
 // changelog is the partition that has the changes of one store of a task. Its Cursor restores the store.
 type changelog struct {
 	client.Cursor
-	topic  string
-	store  state.Spec
-	source bool              // it is an input of the task, which does not write to it
-	queued []protocol.Record // read, and not yet in the store
+	topic      string
+	partitions int32 // of the topic
+	store      state.Spec
+	source     bool              // it is an input of the task, which does not write to it
+	queued     []protocol.Record // read, and not yet in the store
 
 	// committed is where the committed state ends: by the task's offsets until the store is restored.
 	committed position
@@ -38,7 +39,7 @@ type changelog struct {
 
 // newChangelog returns a changelog of which nothing is read yet. offsets are those of its task.
 func newChangelog(t client.Topic, partition int32, store state.Spec, offsets []protocol.CommitOffset) *changelog {
-	l := &changelog{topic: t.Name, store: store, committed: position{0, protocol.NoLeaderEpoch}}
+	l := &changelog{topic: t.Name, partitions: t.Partitions, store: store, committed: position{0, protocol.NoLeaderEpoch}}
 	l.Partition, l.End = protocol.TopicPartition{Topic: t.ID, Partition: partition}, protocol.OffsetLatest
 	l.TrackEpochs(protocol.NoLeaderEpoch)
 	for _, o := range offsets {

@@ -24,6 +24,8 @@ type work struct {
 	positions    []position      // of the lanes, in that transaction
 	wrote        *client.Written // the producer's last request for its offsets
 	unanswered   bool            // that request
+
+	letters []client.HandlerFailure // the dead letters of a Keyed application
 }
 
 // keep takes the results of a call of the streams.Task, and returns its error.
@@ -197,6 +199,9 @@ func (t *task) transacted(ctx *actors.Context, f protocol.Fault) error {
 		l.keep(done.positions[i].offset)
 	}
 	t.skips.Add(t.machine.Skipped()) // only now, or an abort would count them twice
+	for _, letter := range done.letters {
+		t.keyed.OnFailure(letter)
+	}
 	t.most = min(2*t.most, t.CommitRecords)
 	t.purge(ctx)
 	return t.machine.Commit(offsets)
@@ -211,11 +216,16 @@ func (t *task) aborted(ctx *actors.Context, f protocol.Fault, steps int) error {
 	for _, l := range t.lanes {
 		l.rewind()
 	}
+	last := t.calls.taken
+	t.calls = calls{}
 	t.rest, t.stalled = ctx.Mono()+retryWait, false
 	switch f.Code {
 	case protocol.ThrottlingQuotaExceeded:
 		t.most = max(1, steps/2)
 	case protocol.MessageTooLarge, protocol.InvalidRecord, protocol.InvalidTimestamp:
+		if t.keyed != nil && t.keyedRejected(ctx.Mono(), f, steps, last) {
+			return nil
+		}
 		if handles {
 			return fmt.Errorf("writing output records: %w: %s (package ensemble does not call the production error "+
 				"handler for records that the broker rejects; package instance can skip them)", f.Code, f.Reason)

@@ -30,6 +30,9 @@ type Config struct {
 	PurgeInterval      time.Duration // at least between two deletions of what is processed from a repartition topic; 30 s
 	FetchBytes         int32         // of batches in one read, of which two may wait for each partition; 1 MiB
 	ReplicationFactor  int16         // of internal topics; the brokers' default
+	ClientID           string        // in descriptions of the group; the name of the instance's actor
+
+	keyed *Keyed // nil for a topology
 }
 
 // TaskFailed tells the owner of an instance that a task has ended by an error, which is a *streams.RecordError if a record is the reason. It is logged, too.

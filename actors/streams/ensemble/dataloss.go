@@ -46,6 +46,7 @@ func (t *task) resumeTruncated(ctx *actors.Context) error {
 			return err
 		}
 		l.truncate()
+		t.calls = calls{}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package ensemble
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -117,7 +118,8 @@ func (m *member) Receive(ctx *actors.Context, msg any) {
 }
 
 func (m *member) start(ctx *actors.Context) {
-	m.who = protocol.Member{GroupID: m.topology.Name, MemberID: client.NewMemberID(ctx), ClientID: ctx.Self().ID(), ClientHost: "/127.0.0.1"}
+	m.who = protocol.Member{GroupID: m.topology.Name, MemberID: client.NewMemberID(ctx), ClientHost: "/127.0.0.1"}
+	m.who.ClientID = cmp.Or(m.ClientID, ctx.Self().ID())
 	if m.topology.HasPatterns() {
 		m.end(ctx, refusal(errPatterns))
 		return

@@ -53,6 +53,10 @@ func (t *task) process(r *run) (err error) {
 			return err
 		}
 	}
+	if t.keyed != nil {
+		t.processKeyed(r)
+		return nil
+	}
 	now := r.now.UnixMilli()
 	if err := t.keep(t.machine.Tick(now)); err != nil {
 		return err
