@@ -70,7 +70,7 @@ func (a *accumulator) topic(name string) *topicChunks {
 	return t
 }
 
-func (a *accumulator) add(m *Produce, sender *actor.PID, size int) {
+func (a *accumulator) add(m *Produce, sender *actor.PID, size int, trace map[string]string) {
 	t, partition := a.topic(m.Topic), m.partition()
 	if partition == protocol.AnyPartition && t.found.Partitions > 0 {
 		partition = t.sticky
@@ -85,7 +85,7 @@ func (a *accumulator) add(m *Produce, sender *actor.PID, size int) {
 		c.bytes, c.now = 0, time.Now().UnixMilli()
 		t.open[partition], a.requests = c, append(a.requests, c)
 	}
-	c.order.Records = append(c.order.Records, m.record(c.now))
+	c.order.Records = append(c.order.Records, m.record(c.now, trace))
 	c.origins = append(c.origins, origin{m, sender})
 	c.bytes += size
 	if len(c.origins) == chunkRecords {
@@ -154,9 +154,9 @@ func (m *Produce) size() int {
 	return (&protocol.Record{Key: m.Key, Value: m.Value, Headers: m.Headers}).Size()
 }
 
-func (m *Produce) record(now int64) protocol.Record {
+func (m *Produce) record(now int64, trace map[string]string) protocol.Record {
 	if !m.Timestamp.IsZero() {
 		now = m.Timestamp.UnixMilli()
 	}
-	return protocol.Record{Timestamp: now, Key: m.Key, Value: m.Value, Headers: m.Headers}
+	return protocol.Record{Timestamp: now, Key: m.Key, Value: m.Value, Headers: withTrace(m.Headers, trace)}
 }

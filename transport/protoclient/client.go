@@ -8,14 +8,18 @@
 // Producers and subscriptions are actors of that system, which can be watched and stopped. They adapt actors/client,
 // which implements idempotence, group membership and transactions. No application code runs on its threads.
 //
-// docs/go-api.md states the guarantees, and cmd/example/protoactor is a complete program.
+// docs/actors.md is the manual, and cmd/example/protoactor is a complete program.
 package protoclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -34,8 +38,11 @@ type Config = native.Config
 
 // Client connects an actor system to a cluster. Its methods are safe for concurrent use.
 type Client struct {
-	system  *actor.ActorSystem
-	cluster *native.Client
+	system    *actor.ActorSystem
+	cluster   *native.Client
+	id        string // Config.ClientID
+	began     time.Time
+	publisher *actor.PID // keeps the handlers of events off the threads of cluster
 
 	closing             sync.Once
 	disconnected        atomic.Bool
@@ -46,6 +53,7 @@ type Client struct {
 	closed        bool
 	producers     map[*producer]*actor.PID
 	subscriptions map[*subscription]*actor.PID
+	durables      map[*durableHost]*actor.PID
 	failures      int // that no sender was told of
 	firstFailure  error
 }
@@ -55,19 +63,42 @@ func Connect(ctx context.Context, system *actor.ActorSystem, config Config) (*Cl
 	if system == nil || len(config.Addresses) == 0 {
 		return nil, invalid("Connect needs an actor system and at least one address")
 	}
-	cluster, err := native.Connect(ctx, config)
+	c := &Client{
+		system: system, id: config.ClientID, began: time.Now(), producers: map[*producer]*actor.PID{},
+		subscriptions: map[*subscription]*actor.PID{}, durables: map[*durableHost]*actor.PID{},
+	}
+	c.publisher = system.Root.SpawnPrefix(actor.PropsFromFunc(publish), "troupe-events")
+	if config.Logger == nil {
+		config.Logger = slog.New(warningsOnly{system.Logger().Handler()})
+	}
+	config.OnConnection = c.connectionEvents(config.OnConnection)
+	var err error
+	c.cluster, err = native.Connect(ctx, config)
 	if err != nil {
+		system.Root.Stop(c.publisher)
 		return nil, err
 	}
-	return &Client{
-		system: system, cluster: cluster,
-		producers: map[*producer]*actor.PID{}, subscriptions: map[*subscription]*actor.PID{},
-	}, nil
+	return c, nil
 }
 
-// Close gives subscribers two seconds to acknowledge what they have received, commits offsets, leaves groups, waits for
-// all buffered records, and disconnects. If ctx ends first, the remaining requests fail with ErrClosed. The error
-// includes the failures, since Connect, of requests that had no sender to respond to.
+// now is the monotonic clock of the client's subscriptions. It is never 0.
+func (c *Client) now() time.Duration { return time.Since(c.began) + 1 }
+
+// memberName is the client ID in the description of a group: the configured one, the name of a subscriber that has
+// one, or that of the program.
+func (c *Client) memberName(subscriber *actor.PID) string {
+	if name := subscriber.GetId(); name != "" && name[0] != '$' {
+		return cmp.Or(c.id, name)
+	}
+	return cmp.Or(c.id, filepath.Base(os.Args[0]))
+}
+
+// Close waits for the batches that handlers are working on, commits offsets, leaves groups, waits for all buffered
+// records, and disconnects. If ctx ends first, it returns an error, and the remaining requests fail with ErrClosed. The
+// error includes the failures, since Connect, of requests that had no sender to respond to.
+//
+// A handler is known to work while it is in Receive, or after InProgress. For other unacknowledged batches, Close waits
+// two seconds or half the time until the deadline of ctx, at most 30 seconds, and then logs a warning.
 func (c *Client) Close(ctx context.Context) error {
 	c.closing.Do(func() { c.closeErr = c.close(ctx) })
 	return c.closeErr
@@ -77,12 +108,18 @@ func (c *Client) close(ctx context.Context) error {
 	c.mu.Lock()
 	c.closed = true
 	producers, subscriptions := slices.Collect(maps.Values(c.producers)), slices.Collect(maps.Values(c.subscriptions))
+	subscriptions = slices.AppendSeq(subscriptions, maps.Values(c.durables))
 	c.mu.Unlock()
+	defer c.system.Root.Poison(c.publisher)
+	patience := drainTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(max(patience, time.Until(deadline)/2), leaveTimeout)
+	}
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		for _, pid := range subscriptions {
-			c.system.Root.Send(pid, drain{})
+			c.system.Root.Send(pid, drain{patience: patience})
 		}
 		c.fetching.Wait()
 		for _, pid := range producers {
@@ -95,6 +132,9 @@ func (c *Client) close(ctx context.Context) error {
 	case <-stopped:
 	case <-ctx.Done():
 		err = fmt.Errorf("closed without waiting for all records and offsets: %w", context.Cause(ctx))
+		for _, pid := range subscriptions {
+			c.system.Root.Stop(pid)
+		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), disconnectTimeout)
 	defer cancel()

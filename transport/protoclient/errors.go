@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -14,7 +15,7 @@ var (
 	ErrClosed       = errors.New("the client or producer is closed")
 	ErrBufferFull   = errors.New("the producer's buffer is full")
 	ErrInvalid      = errors.New("invalid request")
-	ErrAcknowledged = errors.New("a batch is already acknowledged or part of a transaction")
+	ErrAcknowledged = client.ErrSettled
 )
 
 // Failure is the response to a request that failed, and the last message of a subscription that failed.
@@ -55,12 +56,4 @@ func Await[T Produced | Committed](future *actor.Future) (*T, error) {
 
 func invalid(reason string) error { return fmt.Errorf("%w: %s", ErrInvalid, reason) }
 
-func errorOf(f protocol.Fault) error {
-	switch {
-	case !f.Failed():
-		return nil
-	case f.Reason == "":
-		return f.Code
-	}
-	return fmt.Errorf("%s: %w", f.Reason, f.Code)
-}
+func errorOf(f protocol.Fault) error { return client.ErrorOf(f) }

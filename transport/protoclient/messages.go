@@ -3,8 +3,6 @@ package protoclient
 import (
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -31,23 +29,15 @@ type Produced struct {
 }
 
 // Transaction asks a producer with a TransactionalID to write records and acknowledge their input atomically. The
-// response is *Committed or *Failure. If the transaction aborts, the input is delivered again.
+// response is *Committed or *Failure. If the transaction aborts, the input is delivered again. A transaction waits
+// until all earlier batches of its input's partitions are acknowledged or in transactions.
 type Transaction struct {
 	Produce []*Produce
-	Ack     []*Batch // from the same Client, in the order of delivery
+	Ack     []*Batch // from the same Client
 }
 
 // Committed reports that a transaction is committed.
 type Committed struct{ Request *Transaction }
-
-// Batch brings a subscriber consecutive records of one partition. Their bytes and headers must not be changed.
-type Batch struct {
-	Topic     string
-	Partition int32
-	Records   []Record
-
-	delivery *delivery // nil in a Batch that an application's test has built
-}
 
 // Record is a consumed record.
 type Record struct {
@@ -56,17 +46,6 @@ type Record struct {
 	Headers    []Header
 	Timestamp  time.Time
 }
-
-// Ack acknowledges the batch. It may be called from any goroutine, in any order and repeatedly. The offset is committed
-// and the credit returns once all earlier batches of the partition are acknowledged too.
-func (b *Batch) Ack() {
-	if b.delivery != nil {
-		b.delivery.acknowledge(unacknowledged)
-	}
-}
-
-// GetAutoResponse implements actor.AutoRespond: protoactor tells the subscription that Receive has returned.
-func (b *Batch) GetAutoResponse(actor.Context) any { return received{batch: b} }
 
 // Assigned tells a subscriber that it reads a partition, starting at Offset.
 type Assigned struct {

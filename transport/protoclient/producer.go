@@ -3,7 +3,9 @@ package protoclient
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +29,7 @@ type ProducerConfig struct {
 	// TransactionalID makes the producer accept *Transaction instead of *Produce, and fences others with the same ID.
 	TransactionalID    string
 	TransactionTimeout time.Duration // after which the broker aborts; 1 min
+	Compression        string        // "gzip", "snappy", "lz4" or "zstd"; none
 }
 
 // producer is both an actor and its mailbox. As the mailbox it adds requests to a bounded buffer on the sender's
@@ -46,6 +49,7 @@ type producer struct {
 	buffered int // bytes of requests that are collected or in flight
 	inFlight int // requests
 	pending  accumulator
+	held     map[*transaction]bool
 	results  []result
 }
 
@@ -71,11 +75,17 @@ func (c *Client) NewProducer(config ProducerConfig) (*actor.PID, error) {
 		return nil, invalid("BufferBytes, DeliveryTimeout and TransactionTimeout must not be negative")
 	}
 	config.BufferBytes, config.MaxBlock = cmp.Or(config.BufferBytes, 32<<20), cmp.Or(config.MaxBlock, time.Minute)
+	config.DeliveryTimeout = cmp.Or(config.DeliveryTimeout, 2*time.Minute)
+	config.TransactionTimeout = cmp.Or(config.TransactionTimeout, time.Minute)
+	if err := client.CheckCompression(config.Compression); err != nil {
+		return nil, invalid(err.Error())
+	}
 	spec := client.Produce(client.Production{
 		Routes: c.cluster.Routes(), BufferBytes: math.MaxInt, DeliveryTimeout: config.DeliveryTimeout,
 		TransactionalID: config.TransactionalID, TransactionTimeout: config.TransactionTimeout,
+		Compression: config.Compression,
 	})
-	spec.Messages, spec.Bytes = math.MaxInt, math.MaxInt // reserve is the only bound: a second one would drop records
+	spec.Messages, spec.Bytes = math.MaxInt, math.MaxInt // admit is the only bound: a second one would drop records
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -85,7 +95,7 @@ func (c *Client) NewProducer(config ProducerConfig) (*actor.PID, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &producer{Mailbox: actor.Unbounded()(), config: config, client: c, inner: inner}
+	p := &producer{Mailbox: actor.Unbounded()(), config: config, client: c, inner: inner, held: map[*transaction]bool{}}
 	p.changed.L, p.pending = &p.mu, newAccumulator(c.cluster)
 	p.timer = time.AfterFunc(math.MaxInt64, p.submit)
 	c.producing.Add(1)
@@ -97,12 +107,16 @@ func (c *Client) NewProducer(config ProducerConfig) (*actor.PID, error) {
 // PostUserMessage implements actor.Mailbox.
 func (p *producer) PostUserMessage(envelope any) {
 	_, message, sender := actor.UnwrapEnvelope(envelope)
+	var trace map[string]string
+	if e, ok := envelope.(*actor.MessageEnvelope); ok {
+		trace = e.Header
+	}
 	var err error
 	switch m := message.(type) {
 	case *Produce:
-		err = p.produce(m, sender)
+		err = p.produce(m, sender, trace)
 	case *Transaction:
-		err = p.transact(m, sender)
+		err = p.transact(m, sender, trace)
 	case *actor.PoisonPill, *actor.Touch:
 		p.Mailbox.PostUserMessage(envelope)
 	default:
@@ -113,7 +127,7 @@ func (p *producer) PostUserMessage(envelope any) {
 	}
 }
 
-func (p *producer) produce(m *Produce, sender *actor.PID) error {
+func (p *producer) produce(m *Produce, sender *actor.PID, trace map[string]string) error {
 	if p.config.TransactionalID != "" {
 		return invalid("a producer with a TransactionalID accepts only *Transaction")
 	}
@@ -123,15 +137,16 @@ func (p *producer) produce(m *Produce, sender *actor.PID) error {
 	size := m.size()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.reserve(size); err != nil {
+	if err := p.admit(size); err != nil {
 		return err
 	}
-	p.pending.add(m, sender, size)
+	p.charge(size)
+	p.pending.add(m, sender, size, trace)
 	return nil
 }
 
-// reserve takes buffer space for a request, and schedules submit. The caller holds mu and adds the request to pending.
-func (p *producer) reserve(size int) error {
+// admit waits until the buffer has space for a request. The caller holds mu.
+func (p *producer) admit(size int) error {
 	if p.full(size) && p.config.MaxBlock > 0 {
 		p.awaitSpace(size)
 	}
@@ -140,13 +155,19 @@ func (p *producer) reserve(size int) error {
 		return ErrClosed
 	case p.full(size):
 		return ErrBufferFull
+	}
+	return nil
+}
+
+// charge takes buffer space for a request, and schedules submit. The caller holds mu and adds the request to pending.
+func (p *producer) charge(size int) {
+	switch {
 	case p.buffered == 0:
 		p.timer.Reset(0)
 	case len(p.pending.requests) == 0:
 		p.timer.Reset(linger)
 	}
 	p.buffered += size
-	return nil
 }
 
 func (p *producer) full(size int) bool {
@@ -189,11 +210,16 @@ func (p *producer) complete(r request, reply any) {
 	if p.inFlight == 0 && p.buffered > 0 {
 		p.timer.Reset(0)
 	}
+	p.addResult(r, reply)
+	p.changed.Broadcast()
+}
+
+// addResult has the actor respond to a request. The caller holds mu.
+func (p *producer) addResult(r request, reply any) {
 	p.results = append(p.results, result{r, reply})
 	if len(p.results) == 1 {
 		p.Mailbox.PostUserMessage(resultsReady{})
 	}
-	p.changed.Broadcast()
 }
 
 func (p *producer) receive(ctx actor.Context) {
@@ -220,6 +246,12 @@ func (p *producer) stop() {
 	p.mu.Lock()
 	p.closed = true
 	p.changed.Broadcast()
+	held := slices.Collect(maps.Keys(p.held))
+	p.mu.Unlock()
+	for _, t := range held {
+		t.release(ErrClosed)
+	}
+	p.mu.Lock()
 	for p.buffered > 0 {
 		p.changed.Wait()
 	}

@@ -16,14 +16,14 @@ const discoveryInterval = 250 * time.Millisecond
 // standalone is the coordinator of a subscription without a group. It runs in the client, assigns all partitions and
 // stores no offsets. A group with a random name would need a group ACL and leave offsets behind.
 type standalone struct {
-	client.Routes
+	client.ExtendedRoutes
 	system *actors.System
-	topics []string
+	topics func() []string
 	pid    actors.PID
 }
 
-func newStandalone(system *actors.System, routes client.Routes, topics []string) *standalone {
-	s := &standalone{Routes: routes, system: system, topics: topics}
+func newStandalone(system *actors.System, routes client.Routes, topics func() []string) *standalone {
+	s := &standalone{ExtendedRoutes: routes.(client.ExtendedRoutes), system: system, topics: topics}
 	s.pid = system.Edge("standalone", s.respond)
 	return s
 }
@@ -47,7 +47,7 @@ func (s *standalone) respond(message any) {
 }
 
 func (s *standalone) partitions() (out []protocol.TopicPartitions) {
-	for _, name := range s.topics {
+	for _, name := range s.topics() {
 		if t, ok := s.Topic(name); ok {
 			row := protocol.TopicPartitions{Topic: t.ID}
 			for p := range t.Partitions {

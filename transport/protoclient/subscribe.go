@@ -8,67 +8,88 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/client"
 )
 
-// Subscription says what to consume. Zero fields have the defaults named.
-type Subscription struct {
-	Topics []string
-	// Group shares the partitions among its members and stores offsets. Without it, the subscriber reads all
-	// partitions and nothing is stored.
-	Group         string
-	Latest        bool          // without a committed offset, start at the end instead of the beginning
-	ReadCommitted bool          // skip aborted transactions and wait for open ones
-	Credit        int           // records that may be unacknowledged; 1000
-	CreditBytes   int           // their bytes, which one record may exceed; 16 MiB
-	BatchRecords  int           // records in one Batch; 128, which is also the maximum
-	AckTimeout    time.Duration // after which unacknowledged batches are delivered again; 5 min
-	// StopOnDataLoss ends the subscription with a *Failure instead of sending *DataLoss, like auto.offset.reset=none.
-	StopOnDataLoss bool
-}
-
-// Subscribe sends *Batch, *Assigned, *Revoked and *DataLoss to a local actor, and *Failure if it cannot continue. It
-// does not block. The subscription ends when the subscriber or the returned actor stops. Repeating a call returns the
-// same subscription and redelivers its unacknowledged batches, so an actor may subscribe on every *actor.Started.
+// Subscribe sends *Batch, *Assigned, *Revoked and *DataLoss to a local actor or router, and *Failure if it cannot
+// continue. It does not block. The subscription ends when the subscriber or the returned actor stops. Repeating a call
+// returns the same subscription and redelivers its unacknowledged batches, so an actor may subscribe on every
+// *actor.Started.
+//
+// The routees of a router work in parallel. Each batch then has one key, and the batches of a key come in order.
 func (c *Client) Subscribe(subscriber *actor.PID, config Subscription) (*actor.PID, error) {
-	switch {
-	case subscriber == nil || subscriber.Address != c.system.Address() && subscriber.Address != "nonhost":
+	if subscriber == nil || subscriber.Address != c.system.Address() && subscriber.Address != "nonhost" {
 		return nil, invalid("the subscriber must be an actor of the client's own system")
-	case len(config.Topics) == 0 || slices.Contains(config.Topics, ""):
-		return nil, invalid("a subscription needs Topics, each with a name")
-	case min(config.Credit, config.CreditBytes, config.BatchRecords) < 0 || config.AckTimeout < 0:
-		return nil, invalid("Credit, CreditBytes, BatchRecords and AckTimeout must not be negative")
 	}
-	for _, topic := range config.Topics {
-		if fault := protocol.CheckTopicName(topic); fault.Failed() {
-			return nil, errorOf(fault)
-		}
-	}
-	config.Topics = slices.Compact(slices.Sorted(slices.Values(config.Topics)))
-	config.AckTimeout = cmp.Or(config.AckTimeout, 5*time.Minute)
 	process, alive := c.system.ProcessRegistry.Get(subscriber) // unlike the name, never reused
 	if !alive {
 		return nil, invalid("the subscriber has stopped")
+	}
+	s := &subscription{config: config, mode: client.DispatchToOneActor, subscriber: subscriber, process: process}
+	if isRouter(process) {
+		s.mode = client.DispatchToRouter
+	}
+	s.handlers = newSupervised(s)
+	return c.subscribe(s)
+}
+
+// SubscribePerPartition spawns an actor from props for each assigned partition. It gets *Assigned first, then *Batch
+// and *DataLoss, and *Revoked before it is stopped. An actor that panics, hangs or was stopped as idle is replaced.
+// The subscription ends when the returned actor stops; its *Failure goes to the event stream.
+func (c *Client) SubscribePerPartition(props *actor.Props, config Subscription) (*actor.PID, error) {
+	return c.subscribeSpawned(props, &subscription{config: config, mode: client.DispatchPerPartition})
+}
+
+// SubscribePerKey is SubscribePerPartition with an actor for each key of each partition, and one for its records
+// without a key. The actor gets only *Batch, and the next one when it has acknowledged the last.
+func (c *Client) SubscribePerKey(props *actor.Props, config Subscription) (*actor.PID, error) {
+	return c.subscribeSpawned(props, &subscription{config: config, mode: client.DispatchPerKey})
+}
+
+func (c *Client) subscribeSpawned(props *actor.Props, s *subscription) (*actor.PID, error) {
+	if props == nil {
+		return nil, invalid("the Props are nil")
+	}
+	s.handlers = newSpawned(s, props)
+	return c.subscribe(s)
+}
+
+func (c *Client) subscribe(s *subscription) (pid *actor.PID, err error) {
+	if err := s.config.validate(s.mode); err != nil {
+		return nil, err
+	}
+	s.client, s.Mailbox = c, actor.Unbounded()()
+	s.config.Topics = slices.Compact(slices.Sorted(slices.Values(s.config.Topics)))
+	s.config.AckTimeout = cmp.Or(s.config.AckTimeout, 5*time.Minute)
+	s.reporter = newReporter(c, s.config.Group)
+	s.topics, err = newTopicWatch(c, s.config)
+	if err != nil {
+		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return nil, ErrClosed
 	}
-	for s, pid := range c.subscriptions {
-		if s.process == process && reflect.DeepEqual(s.config, config) && !s.stopping.Load() {
-			s.PostUserMessage(resubscribed{})
+	for old, pid := range c.subscriptions {
+		same := s.process != nil && old.process == s.process && reflect.DeepEqual(old.config, s.config)
+		if same && !old.stopping.Load() {
+			old.PostUserMessage(resubscribed{})
 			return pid, nil
 		}
 	}
-	s := &subscription{
-		Mailbox: actor.Unbounded()(), client: c, config: config, subscriber: subscriber, process: process,
-		windows: map[uint64]*window{},
-	}
+	s.mu.Lock() // the actor must not run before it has a dispatcher, which needs its mailbox
+	defer s.mu.Unlock()
 	c.fetching.Add(1)
-	props := actor.PropsFromFunc(s.receive, actor.WithMailbox(func() actor.Mailbox { return s }))
-	c.subscriptions[s] = c.system.Root.SpawnPrefix(props, "troupe-subscription")
-	return c.subscriptions[s], nil
+	props := actor.PropsFromProducer(func() actor.Actor { return s },
+		actor.WithMailbox(func() actor.Mailbox { return s }))
+	pid = c.system.Root.SpawnPrefix(props, "troupe-subscription")
+	c.subscriptions[s] = pid
+	if err := s.connect(); err != nil {
+		c.system.Root.Stop(pid)
+		return nil, err
+	}
+	return pid, nil
 }
 
 // PostSystemMessage implements actor.Mailbox. It records a Stop at once, so that a Subscribe right after it creates a
@@ -82,6 +103,9 @@ func (s *subscription) PostSystemMessage(message any) {
 
 // PostUserMessage implements actor.Mailbox, and does the same for Poison.
 func (s *subscription) PostUserMessage(message any) {
+	if _, ok := message.(quiet); ok { // the auto-response to a batch
+		return
+	}
 	if _, ok := actor.UnwrapEnvelopeMessage(message).(*actor.PoisonPill); ok {
 		s.stopping.Store(true)
 	}

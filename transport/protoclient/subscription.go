@@ -1,11 +1,8 @@
 package protoclient
 
 import (
-	"cmp"
-	"context"
 	"fmt"
-	"math"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,225 +14,218 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-const (
-	// drainTimeout is how long Close waits for acknowledgements.
-	drainTimeout = 2 * time.Second
-	// leaveTimeout bounds the last commit and leaving the group.
-	leaveTimeout = 30 * time.Second
-)
+// tickInterval is how often a subscription looks for idle actors, lost batches and missing topics.
+const tickInterval = 500 * time.Millisecond
 
-// subscription is the actor between a consumer of actors/client and a subscriber.
+// subscription is the actor between a client.Dispatcher, which makes all decisions, and the application's actors.
 //
-// It sends the next batch only when the subscriber's Receive has returned from the previous one. A mailbox survives a
-// restart, so batches queued there would overtake the one that caused the panic.
+// Handlers report outcomes to the dispatcher under mu, not by message: a Stop would overtake an acknowledgement, and a
+// producer must know at once whether a transaction can have its input. Only the actor calls application code, and
+// never under mu.
 type subscription struct {
 	actor.Mailbox
+	*reporter
 	client     *Client
 	config     Subscription
-	subscriber *actor.PID
+	mode       client.DispatchMode
+	subscriber *actor.PID    // nil if the client spawns the handlers
 	process    actor.Process // of the subscriber
 	stopping   atomic.Bool
+	woken      atomic.Bool // a wake is in the mailbox
 
-	consumer, edge, coordinator actors.PID // coordinator is zero in a group
-	supervision                 *eventstream.Subscription
-	timer                       *time.Timer // sends tick
+	mu         sync.Mutex
+	dispatcher *client.Dispatcher
 
-	windows   map[uint64]*window // by lease
-	queue     []*delivery        // to send
-	current   *Batch             // sent, and Receive has not returned
-	restarted bool               // redelivery for the latest restart has begun
-	draining  bool
+	// Only the actor uses these.
+	handlers          handlers
+	topics            *topicWatch
+	edge, coordinator actors.PID // coordinator is zero in a group
+	events            *eventstream.Subscription
+	timer             *time.Timer
+	timerAt, tickAt   time.Duration
+	shutdown
+}
+
+// handlers are the application's actors of a subscription.
+type handlers interface {
+	// receive gets the subscription's messages, and also *Assigned, *Revoked, *DataLoss, client.HandlerHung and tick.
+	receive(ctx actor.Context, message any)
+	deliver(ctx actor.Context, b *Batch)
+	// leftovers counts the spawned actors that were told to stop and have not, and those among them that hang.
+	leftovers() (stopping, hung int)
 }
 
 type (
-	received struct {
-		quiet
-		batch *Batch
-	}
-	acked struct {
-		quiet
-		lease uint64
-	}
-	drain        struct{ quiet }
-	drainExpired struct{}
+	wake         struct{ quiet }
 	resubscribed struct{}
 	tick         struct{}
 )
 
-func (s *subscription) receive(ctx actor.Context) {
-	switch m := ctx.Message().(type) {
-	case *actor.Started:
-		s.start(ctx)
-	case *actor.Terminated, drainExpired:
-		ctx.Stop(ctx.Self())
-	case *actor.Stopping:
-		s.stop()
-	case received:
-		if m.batch == s.current {
-			s.current = nil
-		}
-	case acked:
-		s.advance(s.windows[m.lease])
-	case *actor.SupervisorEvent:
-		s.restarted = m.Directive == actor.RestartDirective
-		s.redeliver()
-	case resubscribed:
-		if !s.restarted {
-			s.redeliver()
-		}
-		s.restarted = false
-	case tick:
-		s.checkTimeout(ctx)
-	case drain:
-		s.draining = true
-		s.client.cluster.System().Ask(s.consumer, &protocol.StopConsuming{}, 0, func(any, error) {})
-		time.AfterFunc(drainTimeout, func() { s.PostUserMessage(drainExpired{}) })
-	default:
-		s.fromConsumer(ctx, m)
-	}
-	s.sendNext(ctx)
-}
-
-func (s *subscription) start(ctx actor.Context) {
-	ctx.Watch(s.subscriber)
-	s.supervision = s.client.system.EventStream.Subscribe(func(event any) {
-		e, ok := event.(*actor.SupervisorEvent)
-		if ok && e.Directive != actor.StopDirective && s.subscriber.Equal(e.Child) {
-			s.PostUserMessage(e)
-		}
-	})
-	s.timer = time.AfterFunc(0, func() { s.PostUserMessage(tick{}) })
-	system, routes := s.client.cluster.System(), s.client.cluster.Routes()
+// connect starts the consumer.
+func (s *subscription) connect() (err error) {
+	c := s.client
+	system, routes := c.cluster.System(), c.cluster.Routes()
 	if s.config.Group == "" {
-		own := newStandalone(system, routes, s.config.Topics)
+		own := newStandalone(system, routes, s.topics.names)
 		routes, s.coordinator = own, own.pid
 	}
 	s.edge = system.Edge("subscription", s.PostUserMessage)
-	spec := client.Consume(client.Consumption{
-		Routes: routes, Group: s.config.Group, Topics: s.config.Topics, Members: []actors.PID{s.edge},
-		Latest: s.config.Latest, ReadCommitted: s.config.ReadCommitted, ClientID: s.subscriber.Id,
-		Credit: s.config.Credit, CreditBytes: s.config.CreditBytes, StopOnDataLoss: s.config.StopOnDataLoss,
+	consumption := client.Consumption{
+		Routes: routes, Group: s.config.Group, Members: []actors.PID{s.edge}, Latest: s.config.Latest,
+		ReadCommitted: s.config.ReadCommitted, ClientID: c.memberName(s.subscriber),
+		CreditBytes: s.config.CreditBytes, StopOnDataLoss: s.config.StopOnDataLoss,
 		OnDataLoss: func(loss client.DataLoss) { s.PostUserMessage(&loss) },
+	}
+	if s.mode.Replaceable() { // or the next owner's actor for a slow key would run beside this one's
+		consumption.RevokeWait = min(max(s.config.AckTimeout, leaveTimeout), 24*time.Hour)
+	}
+	s.dispatcher, err = client.NewDispatcher(system, client.Dispatching{
+		Consumption: consumption, Topics: s.topics.names, Queue: s.config.Queue, Start: s.config.Start,
+		Rules: s.config.rules(s.mode), DeadLetterTopic: s.config.Retry.DeadLetterTopic, Logger: s.logger,
 	})
-	spec.Messages = math.MaxInt // credit bounds the acknowledgements, and a huge Credit would overflow the default
-	var err error
-	s.consumer, err = system.Spawn(spec)
-	if err != nil {
-		s.end(ctx, err)
+	return err
+}
+
+// locked calls do with the dispatcher. From outside the actor, wake must follow.
+func (s *subscription) locked(do func(d *client.Dispatcher, now time.Duration)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do(s.dispatcher, s.client.now())
+}
+
+// update is locked for any goroutine.
+func (s *subscription) update(do func(d *client.Dispatcher, now time.Duration)) {
+	s.locked(do)
+	s.wake()
+}
+
+func (s *subscription) wake() {
+	if !s.woken.Swap(true) {
+		s.Mailbox.PostUserMessage(wake{})
 	}
 }
 
-func (s *subscription) fromConsumer(ctx actor.Context, message any) {
+// Receive implements actor.Actor.
+func (s *subscription) Receive(ctx actor.Context) {
+	defer func() { // a restart would start a second consumer
+		if reason := recover(); reason != nil {
+			s.end(ctx, panicError(reason))
+		}
+	}()
+	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		s.timer = time.AfterFunc(0, s.wake)
+		s.events = s.client.system.EventStream.Subscribe(s.observe)
+		s.handlers.receive(ctx, m)
+	case *actor.Stopping:
+		s.stop(ctx)
+	case *actor.Stopped:
+		s.finish()
+	case wake:
+		s.woken.Store(false)
+	case drain:
+		s.drain(m)
+	default:
+		if !s.stopping.Load() {
+			s.route(ctx, m)
+		}
+	}
+	if !s.stopping.Load() {
+		s.step(ctx)
+	}
+}
+
+func (s *subscription) route(ctx actor.Context, message any) {
+	s.locked(func(d *client.Dispatcher, now time.Duration) { d.Receive(now, message) })
 	switch m := message.(type) {
 	case *protocol.PartitionAssigned:
-		s.windows[m.Number] = &window{lease: m.Lease}
-		ctx.Send(s.subscriber, &Assigned{m.Topic, m.Partition.Partition, m.Offset})
-	case *protocol.Delivered:
-		s.enqueue(ctx, m)
-	case *protocol.RevokePartition:
-		s.windows[m.Number].revoke()
-		s.advance(s.windows[m.Number])
+		s.handlers.receive(ctx, &Assigned{m.Topic, m.Partition.Partition, m.Offset})
 	case *protocol.PartitionRevoked:
-		s.windows[m.Number].revoke()
-		delete(s.windows, m.Number)
-		s.queue = slices.DeleteFunc(s.queue, func(d *delivery) bool { return d.dropped })
-		ctx.Send(s.subscriber, &Revoked{m.Topic, m.Partition.Partition, m.Lost})
-	case *DataLoss:
-		ctx.Send(s.subscriber, m)
+		s.handlers.receive(ctx, &Revoked{m.Topic, m.Partition.Partition, m.Lost})
 	case *protocol.ConsumerEnded:
-		s.end(ctx, errorOf(m.Fault))
-	}
-}
-
-// enqueue splits records into deliveries of at most BatchRecords.
-func (s *subscription) enqueue(ctx actor.Context, m *protocol.Delivered) {
-	w := s.windows[m.Number]
-	for rest := m.Records; len(rest) > 0; {
-		n := min(len(rest), cmp.Or(s.config.BatchRecords, len(rest)))
-		d := &delivery{Delivered: *m, client: s.client, subscription: ctx.Self()}
-		d.Records, d.From, rest = rest[:n], rest[0].Offset, rest[n:]
-		if len(rest) > 0 {
-			d.Next = rest[0].Offset
+		s.left = true
+		if m.Failed() || s.leaveAt == 0 {
+			s.end(ctx, errorOf(m.Fault))
 		}
-		w.deliveries, s.queue = append(w.deliveries, d), append(s.queue, d)
+	case *DataLoss:
+		s.handlers.receive(ctx, m)
+		s.client.system.EventStream.Publish(m)
+	case topicForbidden:
+		s.end(ctx, m.err)
+	default:
+		s.handlers.receive(ctx, m)
 	}
 }
 
-func (s *subscription) sendNext(ctx actor.Context) {
-	for s.current == nil && len(s.queue) > 0 && !s.draining && !s.stopping.Load() {
-		d := s.queue[0]
-		s.queue[0], s.queue = nil, s.queue[1:]
-		if !d.dropped && d.state.Load() == unacknowledged {
-			d.sent, s.current = time.Now(), d.batch()
-			ctx.Request(s.subscriber, s.current)
+// observe runs on the goroutine of each event's publisher, which is often the one that has panicked.
+func (s *subscription) observe(event any) {
+	switch e := event.(type) {
+	case *actor.SupervisorEvent:
+		cause := panicError(e.Reason)
+		if e.Directive == actor.StopDirective && e.Child.Equal(s.subscriber) { // its Terminated overtakes messages
+			err := fmt.Errorf("the supervisor has stopped the subscriber: %w", cause)
+			s.logger.Error("troupe: a subscription ends", withCause(err)...)
+			s.client.system.EventStream.Publish(&Failure{Request: s.config, Err: err})
+		}
+		s.PostUserMessage(panicked{e.Child, e.Directive, cause})
+	case *actor.DeadLetterEvent:
+		if b, ok := e.Message.(*Batch); ok && b != nil && b.subscription == s {
+			s.PostUserMessage(undeliverable{b, e.PID})
 		}
 	}
 }
 
-// advance passes acknowledgements to the consumer. w is nil if the partition was revoked.
-func (s *subscription) advance(w *window) {
-	if w != nil {
-		s.client.cluster.System().Send(s.consumer, w.advance())
+// step carries out what the dispatcher has decided, and sets the timer.
+func (s *subscription) step(ctx actor.Context) {
+	due := s.poll(ctx)
+	now := s.client.now()
+	if now >= s.tickAt {
+		s.tickAt = now + tickInterval
+		s.handlers.receive(ctx, tick{})
+		s.topics.check(now, s.logger, s.PostUserMessage)
+	}
+	if s.draining {
+		s.continueDrain(ctx)
+	}
+	due = min(due, s.tickAt)
+	if due < s.timerAt || s.timerAt <= now {
+		s.timerAt = due
+		s.timer.Reset(due - now)
 	}
 }
 
-// redeliver queues all unacknowledged batches again, except that it releases those of partitions being revoked.
-func (s *subscription) redeliver() {
-	s.current, s.queue = nil, nil
-	for _, w := range s.windows {
-		for _, d := range w.deliveries {
-			if d.state.Load() == unacknowledged {
-				d.sent, s.queue = time.Time{}, append(s.queue, d)
+func (s *subscription) poll(ctx actor.Context) (due time.Duration) {
+	var effects []any
+	s.locked(func(d *client.Dispatcher, now time.Duration) { effects, due = d.Poll(now), d.Due() })
+	for _, effect := range effects {
+		switch e := effect.(type) {
+		case *client.Delivery:
+			if !s.stopping.Load() {
+				s.handlers.deliver(ctx, newBatch(s, e))
 			}
-		}
-		if w.revoking {
-			w.revoke()
-			s.advance(w)
+		case client.HandlerFailure:
+			s.report(e)
+		case client.ClaimUnblocked:
+			e.Owner.(*transaction).trySubmit()
+		default:
+			s.handlers.receive(ctx, e)
 		}
 	}
+	return due
 }
 
-// checkTimeout recovers from losses that no supervisor reports, such as a panic of an actor behind a router.
-func (s *subscription) checkTimeout(ctx actor.Context) {
-	s.timer.Reset(max(s.config.AckTimeout/4, time.Millisecond))
-	limit := time.Now().Add(-s.config.AckTimeout)
-	overdue := s.current != nil && s.current.delivery.sent.Before(limit)
-	for _, w := range s.windows {
-		overdue = overdue || w.overdue(limit)
-	}
-	if overdue {
-		ctx.Logger().Warn("troupe: AckTimeout has passed; delivering again", "subscriber", s.subscriber.Id)
-		s.redeliver()
-	}
-}
-
+// end stops the subscription, with a failure unless err is nil.
 func (s *subscription) end(ctx actor.Context, err error) {
 	ctx.Stop(ctx.Self())
-	if err != nil {
-		ctx.Logger().Error("troupe: a subscription failed", "subscriber", s.subscriber.Id, "error", err)
-		s.client.fail(s.subscriber, s.config, err)
+	if err == nil {
+		return
 	}
-}
-
-// stop commits what is acknowledged, releases the rest and leaves the group.
-func (s *subscription) stop() {
-	c, system := s.client, s.client.cluster.System()
-	s.timer.Stop()
-	c.system.EventStream.Unsubscribe(s.supervision)
-	for _, w := range s.windows {
-		s.advance(w)
+	s.logger.Error("troupe: a subscription failed", withCause(err, "topics", s.topics.names())...)
+	if s.subscriber == nil || s.draining {
+		s.client.fail(nil, s.config, err)
+		return
 	}
-	s.windows, s.queue, s.current = nil, nil, nil
-	system.RemoveEdge(s.edge)
-	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
-	defer cancel()
-	if _, err := system.AskWait(ctx, s.consumer, &protocol.StopConsuming{}); err != nil {
-		system.Stop(s.consumer)
-		c.fail(nil, s.config, fmt.Errorf("committing offsets and leaving the group: %w", err))
-	}
-	system.Stop(s.coordinator)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.subscriptions, s)
-	c.fetching.Done()
+	failure := &Failure{Request: s.config, Err: err}
+	s.handlers.receive(ctx, failure)
+	s.client.system.EventStream.Publish(failure)
 }

@@ -1,0 +1,106 @@
+package protoclient
+
+import (
+	"log/slog"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/pattern"
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
+
+// missingTopicWait is how long a topic may be missing before a warning, since it may just have been created.
+const missingTopicWait = 3 * time.Second
+
+// topicWatch resolves the topics of a subscription, and reports those that it waits for.
+type topicWatch struct {
+	client  *Client
+	config  Subscription
+	pattern *regexp.Regexp // nil: none
+	checkAt time.Duration
+	missing map[string]int // in how many consecutive checks; "" stands for the pattern
+}
+
+// topicForbidden ends a subscription to a topic that the principal may not describe.
+type topicForbidden struct{ err error }
+
+func newTopicWatch(c *Client, config Subscription) (w *topicWatch, err error) {
+	w = &topicWatch{client: c, config: config, missing: map[string]int{}}
+	if config.Pattern != "" {
+		w.pattern, err = pattern.Whole(config.Pattern)
+	}
+	if err != nil {
+		return nil, invalid("Pattern: " + err.Error())
+	}
+	return w, nil
+}
+
+// names returns the sorted topics. It may be called from any goroutine.
+func (w *topicWatch) names() []string {
+	if w.pattern == nil {
+		return w.config.Topics
+	}
+	names := slices.Clone(w.config.Topics)
+	for _, name := range w.client.cluster.Topics() {
+		if w.pattern.MatchString(name) && !protocol.IsInternal(name) && name != w.config.Retry.DeadLetterTopic {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (w *topicWatch) check(now time.Duration, logger *slog.Logger, post func(any)) {
+	if now < w.checkAt {
+		return
+	}
+	w.checkAt = now + missingTopicWait
+	for _, name := range w.config.Topics {
+		_, known := w.client.cluster.Routes().Topic(name)
+		if !known && w.missing[name] < 2 {
+			w.explain(name, post)
+		}
+		if w.staysMissing(name, !known) {
+			logger.Warn("troupe: a subscription waits for a topic that does not exist", "topic", name)
+		}
+	}
+	if w.staysMissing("", len(w.names()) == 0) {
+		logger.Warn("troupe: no topic matches the Pattern of a subscription", "pattern", w.config.Pattern)
+	}
+	if name := w.config.Retry.DeadLetterTopic; name != "" && w.staysMissing(name, !w.client.ensureTopic(name)) {
+		logger.Warn("troupe: the dead-letter topic does not exist, or is not authorized", "topic", name)
+	}
+}
+
+// staysMissing is true once for each absence that lasts two checks.
+func (w *topicWatch) staysMissing(name string, missing bool) bool {
+	if missing {
+		w.missing[name]++
+	} else {
+		delete(w.missing, name)
+	}
+	return w.missing[name] == 2
+}
+
+func (w *topicWatch) explain(name string, post func(any)) {
+	broker, ok := client.TopicExplainer(w.client.cluster.Routes())
+	if !ok {
+		return
+	}
+	w.client.cluster.System().Ask(broker, &protocol.ExplainTopic{Topic: name}, missingTopicWait, func(r any, _ error) {
+		if m, ok := r.(*protocol.TopicExplained); ok && m.Code == protocol.TopicAuthorizationFailed {
+			post(topicForbidden{errorOf(m.Fault)})
+		}
+	})
+}
+
+// ensureTopic reports whether a topic is known. Otherwise it asks the cluster to auto-create it.
+func (c *Client) ensureTopic(name string) bool {
+	_, known := c.cluster.Routes().Topic(name)
+	if !known {
+		c.cluster.AutoCreate(name)
+	}
+	return known
+}
