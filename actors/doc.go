@@ -1,5 +1,5 @@
-// Package actors is the runtime everything in troupe stands on: it spawns actors, delivers their messages one at a time, tells them
-// the time, and answers for them when they cannot.
+// Package actors is troupe's actor runtime: it spawns actors, delivers their messages one at a time, runs their timers,
+// and fails the requests to an actor that cannot reply.
 //
 // What an actor may rely on:
 //

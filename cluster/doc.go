@@ -1,5 +1,5 @@
-// Package cluster is the controller: the actor through which everything the cluster has agreed is agreed, and from which every node
-// learns it.
+// Package cluster is the controller: the actor that commits changes of the cluster's metadata and publishes them on
+// every node.
 //
 // Every node has one. It is the node's member of raft (Controller) and has two parts: the broker's, on every node, makes what is committed take
 // effect there and knows who the controller of the cluster is; the decider exists on the node that leads raft, for as long as it leads.

@@ -1,5 +1,5 @@
-// Package buffer lends the memory that records pass through, between sockets and files: new memory would be cleared first and collected afterwards, which
-// costs as much as the passage.
+// Package buffer pools the buffers that carry records between sockets and files. Zeroing and garbage-collecting new
+// ones would cost as much as the transfer itself.
 //
 // A Buffer is returned to its pool exactly once, by the Release that takes its references to zero; under the build tag "invariants" its bytes are
 // overwritten then, so that a view that outlived it is seen. One without an Account that is never released is simply collected.

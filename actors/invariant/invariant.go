@@ -1,4 +1,4 @@
-// Package invariant states what must never happen, and counts how often the rare has happened.
+// Package invariant has assertions, and counters that show how often rare code paths ran.
 //
 // Check is on in production: it guards what must hold for the promises to hold, and a broken one is a crash of the actor it happens
 // in. What is too expensive for that stands under `if invariant.Enabled`, which the build tag invariants sets. Sometimes is the

@@ -1,5 +1,5 @@
-// Package incident remembers what went wrong of late for the clients of a node: what they were refused, what made them wait, why their groups shared
-// partitions anew. It is what an operator asks for when somebody says that Kafka is slow.
+// Package incident records the recent problems of a node's clients: rejected requests, delays, and the causes of group
+// rebalances. Operators use them to diagnose slow clients.
 //
 // What it decides: what is one incident that happened again, and what is forgotten. What it does not decide: what is an incident, which the rooms say in which
 // things happen, and who may hear of it.

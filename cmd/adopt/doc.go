@@ -1,4 +1,4 @@
-// Package adopt makes the data of an Apache Kafka broker that of a node of ours, without a copy of what was written long ago.
+// Package adopt converts an Apache Kafka broker's data into that of a troupe node, without copying old log segments.
 //
 // It finds out what there is and whether it can be taken (Look), and takes it (Adoption.Carry). What the metadata means is decided by cluster/kraft, what a log
 // holds by partition and partition/storage.

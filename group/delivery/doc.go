@@ -1,5 +1,6 @@
-// Package delivery is one share-partition: what a share group (KIP-932) has of one partition in its hands. It decides which records a member is
-// given, for how long nobody else gets them, what becomes of them when it says so, leaves or says nothing, and when they are done for good.
+// Package delivery is the state of one share group (KIP-932) in one partition. It decides which records a member
+// acquires, how long they stay locked, what follows an acknowledgement, a departure or a lock timeout, and when a
+// record is complete.
 //
 // It decides, too, which requests fit the share session of a member with a node (Session).
 //

@@ -1,5 +1,5 @@
-// Package flushing decides how the logs of one log directory become durable together: by one frame of the journal, by a sync of each file, or by one sync of
-// the whole file system; and when the journal may write over what it has.
+// Package flushing decides how to make the logs of one log directory durable together: by one journal write, by syncing
+// each file, or by syncing the file system. It also decides when journal space can be reused.
 //
 // It is pure. A Plan is told what waits, says what is to be begun, and is told how that ended.
 // Flushes that arrive while others run are combined (group commit). With a Plan.Interval of 0 none waits for a timer.

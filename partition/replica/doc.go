@@ -1,5 +1,5 @@
-// Package replica is the rules of one partition replica: what it takes, which offsets that gets, when a record is committed, who waits for
-// that, and who waits for something to read.
+// Package replica is the state machine of one partition replica: which batches it accepts, their offsets, when they are
+// committed, and which produce and fetch requests wait.
 //
 // It is a pure machine: no file, clock, goroutine or lock. The partition actor gives a Machine what is asked of the partition (Step) and
 // tells it what became of its log (Appended, NotAppended, Flushed, Trimmed); Out says what is to be done. The same shape as that of

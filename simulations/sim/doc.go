@@ -1,6 +1,6 @@
-// Package sim is a whole world on one goroutine, made from one seed: virtual time, a scheduler, hosts that crash, disks that forget,
-// connections that break. What runs in it is the real thing, actors, machines and storage code, over simulated env interfaces and a
-// simulated dispatcher.
+// Package sim is a deterministic simulator that runs on one goroutine from one seed, with virtual time, host crashes,
+// lost disk writes and broken connections. It runs the production actors, state machines and storage code on simulated
+// env interfaces and a simulated dispatcher.
 //
 // One heap orders everything that will happen by virtual time; events of the same instant are ordered by chance. An actor that has
 // something to do is an event a few microseconds away, offloaded work one some hundreds of microseconds away, a frame on a connection

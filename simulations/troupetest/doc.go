@@ -19,7 +19,7 @@
 // lose, groups do not wait for more members, and there is no HTTP. Set changes any of them. From three nodes on any one may be missing; of two, the
 // second.
 //
-// It stands in simulations because it is made of whole nodes, which nothing to the left of cmd may know.
+// It is under simulations because it imports cmd/node, which the broker's other layers must not import.
 //
 // Kill is the end of a process as far as others can see: see node.Kill. What it cannot show is a loss of power; for that there is the simulator
 // (simulations/sim).

@@ -1,5 +1,5 @@
-// Package wire is a network for real processes: hosts, each with an address and the kernel's own TCP, and between them what a test says. Packets
-// from one host to another are dropped, lost by chance, late or slow, each way by itself.
+// Package wire is a test network for real processes. Each host has an address and uses the kernel's TCP. A test can
+// block, randomly drop, delay or throttle the packets between two hosts, in each direction separately.
 //
 // A host is a network namespace with one device (tun) whose other end this package holds: it is the switch. So it needs nothing of the kernel but
 // namespaces and that device, no filters and no queueing disciplines, which many machines lack; and whatever a kernel's netem can do is a few lines here.

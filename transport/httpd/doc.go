@@ -1,4 +1,4 @@
-// Package httpd is a node's HTTP listener: health, metrics and the insides, for operators and their machines.
+// Package httpd is a node's HTTP listener for health checks, metrics and debugging pages.
 //
 //	GET /livez          200 while the process answers at all; a supervisor restarts the process when it does not
 //	GET /readyz         200 while every condition holds, 503 otherwise; ?verbose lists the conditions by name

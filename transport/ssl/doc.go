@@ -1,4 +1,5 @@
-// Package ssl makes of Kafka's ssl. settings what crypto/tls wants: for the listeners of a node, for its links to others, and for clients.
+// Package ssl builds crypto/tls configurations from Kafka's ssl.* settings, for listeners, connections between nodes,
+// and clients.
 //
 // It decides what a key store and a trust store hold, whether they can be used, and which versions and cipher suites are spoken. It does not
 // decide which listener speaks TLS: package config does.

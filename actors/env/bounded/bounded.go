@@ -1,5 +1,5 @@
-// Package bounded reads what somebody else has named, a file in the configuration of a connector for example, or the answer of a server there: whatever that is, reading
-// it ends, and takes no more memory than was said.
+// Package bounded reads untrusted input, such as a file or a server that a connector's configuration names, so that
+// reading always ends and stays within a memory limit.
 //
 // A file is a regular one, and has what its size says. To open a pipe waits for a writer, a device need not end, and neither do some files of /proc, which all say that they
 // are empty. No error has anything of what was read.

@@ -1,4 +1,4 @@
-// Package osenv is the real world behind env.Env: the operating system's clock, chance, files, threads and sockets.
+// Package osenv implements env.Env with the operating system's clock, randomness, files, threads and sockets.
 //
 // Files are confined to the directory of their FS by os.Root: a name that leads outside, by "..", by an absolute path or through a
 // symbolic link, is refused by the kernel's answer and not by our reading of the name. Linux is the platform that counts: data is

@@ -1,5 +1,5 @@
-// Package packets stands between a server of MySQL and the libraries that read it, go-mysql and go-sql-driver. Both make room for as many columns as nine bytes say,
-// which ends the process, and join packets for as long as more come.
+// Package packets checks a MySQL server's packets before go-mysql and go-sql-driver read them. Both allocate memory for
+// any column count that the server claims, and join packets without a limit.
 //
 //	packet:  length (3 bytes, the lowest first) sequence (1) body; one of 2²⁴-1 bytes goes on in the next
 //	answer:  OK… count column… row…
