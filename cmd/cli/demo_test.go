@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -136,6 +137,24 @@ func TestDemoLosesNoRecordWhenANodeIsKilled(t *testing.T) {
 	d.await("records in the object store", func() bool { return d.topic("page-views").RemoteBytes > 0 })
 	d.await("rows in the table", func() bool { return d.topic("orders").Iceberg.Rows > 0 })
 	d.end(syscall.SIGINT)
+}
+
+func TestDemoPrintsAddressesThatWork(t *testing.T) {
+	d := startDemo(t)
+	defer d.end(syscall.SIGINT)
+	printed := func(pattern string) string {
+		return regexp.MustCompile(pattern).FindStringSubmatch(fmt.Sprint(d.cmd.Stderr))[1]
+	}
+	testkit.Eventually(t, func() error {
+		out, errs, _ := command(t, "", printed(`(schema list .*)`))
+		return testkit.Expect(strings.Contains(out, "orders-value"), "%s%s", out, errs)
+	})
+	if _, errs, code := execute(t, printed(`Kafka +(.*)`), "topic alter orders -p 3"); code != 0 {
+		t.Fatal(errs)
+	}
+	if err := produceNatively(t, printed(`Native +(.*)`), "", testkit.Timeout); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestDemoCleansUp(t *testing.T) {

@@ -152,9 +152,11 @@ func runApplications(ctx context.Context, a *shell.App, tasks *errgroup.Group, c
 
 func banner(a *shell.App, c *cluster, console string, took time.Duration) {
 	self, brokers := filepath.Base(os.Args[0]), c.ports.brokers()
+	registry := c.ports.registries()[0]
 	a.Say("troupe %s demo, %d nodes, data in %s, ready in %d ms", shell.Version, nodeCount, c.dir, took.Milliseconds())
 	a.Say("  Console  %s", console)
 	a.Say("  Kafka    %s", strings.Join(brokers, ","))
+	a.Say("  Native   %s", c.ports.peers()[0])
 	a.Say("  Schemas  %s", strings.Join(c.ports.registries(), ","))
 	if withConnect {
 		a.Say("  Connect  %s, with the user in %s", c.ports.workers("")[0], workerUsersPath(c.dir))
@@ -162,5 +164,7 @@ func banner(a *shell.App, c *cluster, console string, took time.Duration) {
 	a.Say("Try:   open the console and kill a node")
 	a.Say("       %s consume %s -b %s", self, alertsTopic, brokers[0])
 	a.Say("       %s group describe log-archiver -b %s", self, brokers[0])
+	a.Say("       %s schema list --registry %s", self, registry)
+	a.Say("       %s consume orders --decode -b %s --registry %s", self, brokers[0], registry)
 	a.Say("Stop:  Ctrl-C, which deletes the data")
 }

@@ -67,6 +67,7 @@ func (p ports) addresses(prefix string, position int) (all []string) {
 }
 
 func (p ports) brokers() []string     { return p.addresses("", kafkaPorts) }
+func (p ports) peers() []string       { return p.addresses("", peerPorts) }
 func (p ports) registries() []string  { return p.addresses("http://", registryPorts) }
 func (p ports) saslBrokers() []string { return p.addresses("", saslPorts) }
 func (p ports) source() string        { return p.address(sourcePort) }

@@ -34,11 +34,11 @@ log.retention.bytes=3145728
 log.retention.check.interval.ms=30000
 `
 
-// clusterSettings are for the three nodes. ACLs apply to the SASL listener; clients of the other one may do anything.
+// clusterSettings are for the three nodes. ACLs apply to the SASL listener; all other clients may do anything.
 const clusterSettings = `default.replication.factor=3
 min.insync.replicas=2
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users=User:ANONYMOUS
+super.users=User:ANONYMOUS;User:applications
 schema.registry.allow.anonymous=true
 remote.storage.upload.interval.ms=5000
 remote.storage.cache.bytes=16777216
@@ -58,7 +58,7 @@ var propertyValue = strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
 func nodePath(dir string, id int32) string { return filepath.Join(dir, fmt.Sprint("node-", id)) }
 
 func nodeSettings(dir string, p ports, id int32) []byte {
-	peers := p.addresses("", peerPorts)
+	peers := p.peers()
 	store := url.URL{Scheme: "file", Path: filepath.ToSlash(filepath.Join(dir, "remote"))}
 	settings := commonSettings + clusterSettings
 	if withConnect {
