@@ -155,6 +155,7 @@ func runConsume(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []str
 		return err
 	}
 	defer func() { err = sink.decoder.finish(err) }()
+	f.hintDecode(a, sink)
 	if f.share != "" {
 		return consumeShare(a, ctx, f, topics, sink)
 	}

@@ -62,20 +62,29 @@ func consumeShare(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []s
 	if err != nil {
 		return err
 	}
+	plain, err := a.Connect(ctx) // a client with opts joins at once, which sets the group's start offsets
+	if err != nil {
+		return err
+	}
+	err = plain.Explain(f.checkQueue(a, ctx, plain, topics))
+	plain.Close()
+	if err != nil {
+		return err
+	}
 	var refused atomic.Pointer[error] // said by the loop: a command of --exec may be writing to standard error just now
 	var taker ShareTaker
-	c, err := a.Connect(ctx, append(opts, kgo.WithHooks(&taker), kgo.ShareAckCallback(func(_ *kgo.Client, all kgo.ShareAckResults) {
+	opts = append(opts, kgo.WithHooks(&taker), kgo.ShareAckCallback(func(_ *kgo.Client, all kgo.ShareAckResults) {
 		if err := all.Error(); err != nil {
 			refused.Store(&err)
 		}
-	}))...)
+	}))
+	config := plain.Config()
+	config.Options = slices.Concat(config.Options, opts)
+	c, err := admin.Connect(ctx, config)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := f.checkQueue(a, ctx, c, topics); err != nil {
-		return c.Explain(err)
-	}
 	if f.exec != "" {
 		out.Print = &executor{a, ctx, c, f}
 	}
@@ -142,6 +151,9 @@ func (f *ConsumeFlags) checkQueue(a *shell.App, ctx context.Context, c *admin.Cl
 	}
 	if err == nil && f.atEnd { // else it may yet be made
 		_, err = c.SelectTopics(ctx, topics, f.regex)
+	}
+	if err == nil && !a.Quiet {
+		f.hintShareStart(a, ctx, c, topics, at)
 	}
 	return err
 }
