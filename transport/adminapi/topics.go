@@ -40,10 +40,14 @@ func listTopics(ctx context.Context, c *caller, in *struct {
 	Paging
 	Internal bool `query:"internal" doc:"Include internal topics."`
 	Usage    bool `query:"usage" doc:"Add bytes, groups and lag, which takes longer. Sorting by them implies it."`
+	Short    bool `query:"short" doc:"Omit healthy topics named like those of the registry, Connect, mirrors, Streams."`
 }) (page[*topicRow], error) {
 	topics, err := c.ListTopics(ctx, in.Internal)
 	if err != nil {
 		return page[*topicRow]{}, err
+	}
+	if in.Short {
+		topics = slices.DeleteFunc(topics, admin.TopicInfo.Auxiliary)
 	}
 	rows := make([]*topicRow, len(topics))
 	for i, t := range topics {

@@ -132,3 +132,16 @@ test("a topic shows its Iceberg table and the queries for it", async ({ page, cl
   assert.equal(await page.getByRole("button", { name: "Copy query" }).count(), 2);
   await check("topic-iceberg");
 });
+
+test("auxiliary topics are listed only on request or in a search", async ({ page, cluster, open }) => {
+  await cluster.cli("topic create 0-shop 0-shop-sums-changelog");
+  const changelog = page.getByRole("link", { name: "0-shop-sums-changelog" });
+  await open("/topics");
+  await page.getByRole("link", { name: "0-shop", exact: true }).waitFor();
+  assert.equal(await changelog.count(), 0);
+  await page.getByLabel("Show internal topics").check();
+  await changelog.waitFor();
+  await open("/topics?q=0-shop");
+  await changelog.waitFor();
+  await cluster.cli("topic delete 0-shop 0-shop-sums-changelog --yes");
+});

@@ -64,7 +64,7 @@ function TopicList() {
   const list = useList("name");
   const can = useCan("topic");
   const [internal, setInternal] = useParam("internal");
-  const url = withQuery("/topics", { ...list.query, internal });
+  const url = withQuery("/topics", { ...list.query, internal, short: internal || list.search ? "" : "true" });
   const topics = useApi<Schemas["PageTopicRow"]>(url, 10_000);
   const lacksUsage = topics.data?.items.some((t) => t.groups === undefined);
   const usage = useApi<Schemas["PageTopicRow"]>(useSettled(lacksUsage ? `${url}&usage=true` : undefined), 10_000);
