@@ -16,7 +16,7 @@ import (
 
 func Command(a *shell.App) *cobra.Command {
 	c := shell.Noun("topic", "Create, list, describe, alter, move, trim, delete and restore topics", topicCreate(a), topicList(a), topicDescribe(a), topicOffsets(a), topicAlter(a), topicReassign(a), topicElect(a),
-		topicTrim(a), topicDelete(a), backup.TopicRestore(a))
+		topicTrim(a), topicRedrive(a), topicDelete(a), backup.TopicRestore(a))
 	c.Aliases = []string{"topics"}
 	return c
 }
@@ -25,6 +25,17 @@ func topicRowsTable(rows admin.Topics) [][]string {
 	out := [][]string{{"TOPIC", "PARTITIONS", "REPLICATION", "STATE"}}
 	for _, r := range rows {
 		out = append(out, []string{r.Topic, strconv.Itoa(r.Partitions), strconv.Itoa(r.Replication), topicRowState(r)})
+	}
+	return out
+}
+
+// shortTopicTable only counts the auxiliary topics.
+func shortTopicTable(rows admin.Topics) [][]string {
+	shown := slices.DeleteFunc(slices.Clone(rows), admin.TopicInfo.Auxiliary)
+	out := topicRowsTable(shown)
+	if hidden := len(rows) - len(shown); hidden > 0 {
+		note := " of the schema registry, Connect, mirrors or Streams hidden; --internal shows all"
+		out = append(out, nil, []string{display.Count(hidden, "topic") + note})
 	}
 	return out
 }
@@ -44,10 +55,18 @@ func topicRowState(r admin.TopicInfo) string {
 func topicList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List topics",
-		Long: "List all topics, or those whose whole name matches an expression.",
+		Long: "List all topics, or those whose whole name matches an expression.\n\n" +
+			"On a terminal, the table of all topics also hides healthy ones that are named like those of the\n" +
+			"schema registry, Connect, mirrors and Streams. Pipes and other output formats include them.",
 	}
 	internal := cmd.Flags().Bool("internal", false, "include internal topics")
-	return shell.PrintsTable(a, cmd, topicRowsTable, func(ctx context.Context, args []string) (admin.Topics, error) {
+	table := func(rows admin.Topics) [][]string {
+		if *internal || !a.OutTTY || cmd.Flags().NArg() > 0 {
+			return topicRowsTable(rows)
+		}
+		return shortTopicTable(rows)
+	}
+	return shell.PrintsTable(a, cmd, table, func(ctx context.Context, args []string) (admin.Topics, error) {
 		match, err := admin.Matcher(args)
 		if err != nil {
 			return nil, err
