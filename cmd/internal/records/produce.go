@@ -92,7 +92,9 @@ func Produce(a *shell.App) *cobra.Command {
 			"  troupe produce -f '%t %v\\n' --echo <<< 'orders first'\n" +
 			"  troupe produce orders --schema orders-value --file orders.jsonl\n" +
 			"  troupe consume orders -J -o :end | troupe produce copy -J",
-		Args: shell.ArgCount(0, 1, "at most one topic"), ValidArgsFunction: a.CompleteTopics,
+		Args: shell.OneArgAndInput(0, "at most one topic", "records", "echo VALUE | troupe produce TOPIC"),
+
+		ValidArgsFunction: a.CompleteTopics,
 	}
 	shell.NoteShape[produceSummary](cmd)
 	f := cmd.Flags()

@@ -47,7 +47,8 @@ func userList(a *shell.App) *cobra.Command {
 
 func userCreate(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create USER", Short: "Create a user, or give it another mechanism or password", Args: shell.ArgCount(1, 1, "the name of one user"),
+		Use: "create USER", Short: "Create a user, or give it another mechanism or password",
+		Args: shell.OneArgAndInput(1, "the name of one user", "the password", "troupe user create USER < FILE"),
 		Long: "Create a SCRAM user. The password comes from a prompt, or from the first line of standard input or\n" +
 			"--new-password-file. Only its salted hash is sent to the broker.",
 		Example: "  troupe user create alice\n  troupe user create alice --replace --mechanism SCRAM-SHA-512 --new-password-file alice.txt",

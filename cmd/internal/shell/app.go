@@ -70,3 +70,14 @@ func ArgCount(low, high int, want string) cobra.PositionalArgs {
 		return nil
 	}
 }
+
+// OneArgAndInput is ArgCount(low, 1, want) for a command whose input users tend to give as a second argument.
+func OneArgAndInput(low int, want, input, example string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 1 {
+			return problem.Usage(example, "%s takes %s, and reads %s from standard input",
+				cmd.CommandPath(), want, input)
+		}
+		return ArgCount(low, 1, want)(cmd, args)
+	}
+}

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -42,6 +43,7 @@ var OtherCommands = []otherWord{
 	{"troupe", "describe show", "troupe topic describe"},
 	{"troupe", "alter", "troupe topic alter"},
 	{"troupe", "delete rm remove", "troupe topic delete"},
+	{"troupe", "redrive dlq requeue", "troupe topic redrive"},
 	{"troupe", "lag", "troupe group lag"},
 	{"troupe", "users scram", "troupe user"},
 	{"troupe config", "show get list ls view read", "troupe config describe"},
@@ -122,12 +124,26 @@ var otherFlags = map[string]string{
 func FlagProblem(cmd *cobra.Command, err error) error {
 	next := cmd.CommandPath() + " --help"
 	var unknown *pflag.NotExistError
-	if errors.As(err, &unknown) && len(unknown.GetSpecifiedName()) > 1 {
-		if here := flagHere(cmd, unknown.GetSpecifiedName()); here != "" {
-			next = here
+	if errors.As(err, &unknown) {
+		name, letters := unknown.GetSpecifiedName(), unknown.GetSpecifiedShortnames()
+		if len(name) > 1 {
+			next = cmp.Or(flagHere(cmd, name), next)
+		} else {
+			next = cmp.Or(longFlags(cmd, cmp.Or(letters, name)), longFlags(cmd, name), next)
 		}
 	}
 	return problem.Usage(next, "%v", err)
+}
+
+// longFlags lists the command's own flags that start with prefix.
+func longFlags(cmd *cobra.Command, prefix string) string {
+	var names []string
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && strings.HasPrefix(f.Name, prefix) {
+			names = append(names, "--"+f.Name)
+		}
+	})
+	return strings.Join(names, " or ")
 }
 
 // flagHere is what to write in place of a flag that cmd does not have; empty if nobody knows.
