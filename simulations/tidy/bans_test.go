@@ -16,7 +16,7 @@ var pure = []string{
 	"actors/textfile", "actors/internal/murmur", "actors/streams/internal/lossy", "actors/connect/iceberg/partitioning",
 	"actors/pattern", "actors/properties", "actors/record", "actors/streams", "actors/streams/state", "actors/streams/sticky", "actors/connect", "actors/connect/convert", "actors/connect/transform",
 	"partition/internal/removal", "partition/internal/remote/tiering", "partition/internal/backup/points",
-	"cluster/capacity", "group/internal/eviction",
+	"cluster/capacity", "group/internal/eviction", "actors/client/internal/dispatch",
 	"group/internal/isolation", "partition/internal/replication/window", "partition/internal/iomode",
 	"partition/flushing", "partition/producer", "partition/replica", "partition/space",
 	"partition/storage/format", "partition/verification",

@@ -3,7 +3,6 @@ package protoclient
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"syscall"
 	"testing"
 	"time"
@@ -14,8 +13,6 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/actors/testkit"
-	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // benchWindow bounds the records in flight, for every client.
@@ -27,20 +24,9 @@ type benchClient func(b *testing.B, c *Client, done func(error)) func(key, value
 // BenchmarkProduce compares the client's CPU time for one keyed 100-byte record per message, with six partitions,
 // acks=all, idempotence, no compression and a result for every record. The broker runs in another process.
 func BenchmarkProduce(b *testing.B) {
-	port, nativePort := testkit.PortText(b), testkit.PortText(b)
-	binary := must(process.Build(b.TempDir()))
-	dev := exec.Command(binary, "dev", "--data", b.TempDir(), "--topics", "bench:6",
-		"--port", port, "--http-port", testkit.PortText(b), "--native-port", nativePort,
-		"--set", "log.durability=os")
-	if err := dev.Start(); err != nil {
-		b.Fatal(err)
-	}
-	defer func() { _, _ = dev.Process.Kill(), dev.Wait() }()
-	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
-	defer cancel()
-	c := must(Connect(ctx, silentSystem(), Config{Addresses: []string{"127.0.0.1:" + nativePort}}))
-	defer func() { _ = c.Close(b.Context()) }()
-	b.Run("franz-go", func(b *testing.B) { measure(b, c, benchFranz("127.0.0.1:"+port)) })
+	broker := startBenchBroker(b)
+	c := broker.connect(b)
+	b.Run("franz-go", func(b *testing.B) { measure(b, c, benchFranz(broker.kafka)) })
 	b.Run("protoclient", func(b *testing.B) { measure(b, c, benchProtoclient) })
 	b.Run("actors-client", func(b *testing.B) { measure(b, c, benchActorsClient) })
 }
