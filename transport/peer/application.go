@@ -12,6 +12,9 @@ type FromApplication struct {
 	Question
 	Address netip.Addr // zero if the network has no such addresses
 	bytes   int        // 0 without a Door
+
+	ClientID string // as the client chose it; may be empty
+	Login    *Login // nil unless it came by a Kafka listener
 }
 
 // Question is all that a client can say. An answer of its making would pass every bound of a mailbox, and could be taken for that of an actor here.
@@ -30,5 +33,5 @@ func (s *session) applied(f frame) any {
 		return nil
 	}
 	q.SetHead(actors.PID{}, 0) // or it could have others here be told what they never asked for
-	return &FromApplication{q, s.from, f.cost}
+	return &FromApplication{q, s.from, f.cost, s.greeting.peer.clientID(), s.login}
 }

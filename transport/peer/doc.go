@@ -35,6 +35,9 @@
 //	credit       bytes (uint64)                   were taken
 //	ping, pong   number
 //	part, last   bytes                            of a message or reply too large for a frame of its lane
+//	reauthenticate  number                        the client's SASL session is about to expire: reauthentication.go
+//
+// Clients can also come by a Kafka listener, with an identity of their own: listener.go.
 //
 // Nothing here has a goroutine, lock or clock of its own: env.Net has them, or the simulator in its place.
 package peer

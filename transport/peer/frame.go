@@ -23,6 +23,7 @@ const (
 	// A message or reply too large for a frame of its lane travels in parts, among which other frames pass: kind and body, cut anywhere.
 	kindPart
 	kindLastPart
+	kindReauthenticate // number 0; only to clients that have used SASL
 )
 
 const (

@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/codec"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -70,6 +71,7 @@ type greeting struct {
 	seeking  bool     // of an accepted connection: the dialer only wants to know who is there
 
 	applicationsOnly bool // of an accepted connection: nodes are rejected, whatever secret they know
+	switched         bool // of an accepted connection: it came by a Kafka listener
 
 	heard int      // messages of the other side so far
 	lane  Lane     // of an accepted connection: what the dialer asked for
@@ -100,6 +102,9 @@ func (g *greeting) hear(msg any, frame []byte) (done bool, err error) {
 	g.heard++
 	switch m := msg.(type) {
 	case *turnedAway:
+		if m.Reason == noApplications && len(g.secret) > 0 {
+			m.End = EndedCrowded // not permanent: a node also says this until it has found its cluster
+		}
 		return false, &EndError{known(m.End), "rejected by the peer: " + m.Reason}
 	case *hello:
 		if !g.dialed && g.heard == 1 {
@@ -107,6 +112,9 @@ func (g *greeting) hear(msg any, frame []byte) (done bool, err error) {
 			g.peer, g.lane, g.seeking = m.Identity, m.Lane, m.Seeking
 			if g.peer.Client && (g.peer.Node != protocol.NoNode || g.peer.Reached != "") {
 				return false, fmt.Errorf("%w: an application with the node.id %d and the address %q", codec.ErrMalformed, g.peer.Node, g.peer.Reached)
+			}
+			if g.switched && !g.peer.Client {
+				return false, g.refuse(errNodeAtListener)
 			}
 			if g.applicationsOnly && !g.peer.Client {
 				return false, g.refuse(&EndError{EndedSecret, "this port accepts only applications, not nodes"})
@@ -185,11 +193,17 @@ func (g *greeting) shut() bool {
 	return !g.dialed && g.peer.Client && len(g.secret) > 0 && len(g.clients) == 0
 }
 
+// noApplications is pinned: clients recognise it.
+const noApplications = "the nodes do not accept applications: set the same peer.client.secret, " +
+	"different from peer.secret, on all nodes and in the application"
+
 // unproved is what to do about a wrong secret.
 func (g *greeting) unproved() string {
 	switch {
+	case g.switched:
+		return "a Kafka listener takes no shared secret: remove Config.Secret, or use an address of peer.listeners"
 	case g.shut():
-		return "the nodes do not accept applications: set the same peer.client.secret, different from peer.secret, on all nodes and in the application"
+		return noApplications
 	case g.client():
 		return "the application's secret is wrong: use the nodes' peer.client.secret, not their peer.secret"
 	}
@@ -199,7 +213,11 @@ func (g *greeting) unproved() string {
 
 // welcome is the acceptor's last word.
 func (g *greeting) welcome() {
-	g.say(&welcome{*g.self})
+	self := *g.self
+	if g.peer.clientID() != "" {
+		self.Features = append(slices.Clip(self.Features), ClientIDFeature)
+	}
+	g.say(&welcome{self})
 	g.say(&proof{g.sign("acceptor")})
 }
 

@@ -179,7 +179,7 @@ func (in *inlet) decode(k kind, body []byte, owned *buffer.Buffer) (f frame, err
 		return in.greeting(body)
 	case kindPart, kindLastPart:
 		return in.part(k, body)
-	case kindMessage, kindReply, kindUnanswered, kindCredit, kindPing, kindPong:
+	case kindMessage, kindReply, kindUnanswered, kindCredit, kindPing, kindPong, kindReauthenticate:
 	default:
 		return f, fmt.Errorf("%w: unexpected frame type %d", codec.ErrMalformed, k)
 	}

@@ -58,6 +58,8 @@ type link struct {
 	hub     actors.PID
 	once    bool // such a link ends with the first attempt
 
+	attempted string // the address of the latest attempt
+
 	phase    phase
 	greeting *greeting
 	peer     string        // address in PIDs of the node at the other end
@@ -168,6 +170,8 @@ func (l *link) end(ctx *actors.Context, err error) {
 	atOnce := l.phase == together && ctx.Mono()-l.since >= lasted
 	if l.phase == together {
 		l.Metrics.Lost.Add(1)
+	} else if why.End != EndedStopping {
+		l.dialed(ctx, l.node, err)
 	}
 	l.phase = apart
 	for _, n := range slices.Sorted(maps.Keys(l.asked)) {
@@ -195,7 +199,7 @@ func (l *link) end(ctx *actors.Context, err error) {
 		ctx.Send(ctx.Self(), redial{})
 		return
 	}
-	if l.pause = min(2*l.pause, redialMax); l.pause == 0 {
+	if l.pause = min(2*l.pause, l.pauseMax(why.End)); l.pause == 0 {
 		l.pause = redialMin
 	}
 	ctx.After(l.pause/2+time.Duration(ctx.Rand()%uint64(l.pause/2)), redial{})
@@ -209,7 +213,8 @@ func (l *link) tell(ctx *actors.Context, c Changed) {
 	l.told = &c
 	log := ctx.Logger().With("node", c.Node, "address", l.address, "lane", l.lane.String())
 	switch {
-	case l.lane != Control || l.node == protocol.NoNode: // the control lane speaks for both
+	case l.lane != Control || l.node == protocol.NoNode, // the control lane speaks for both
+		l.Self.Client: // its subscriber warns
 		log.Debug("peer connection state changed", "up", c.Up, "end", c.End.String(), "reason", c.Why)
 	case c.Up:
 		log.Info("connected to another node")
@@ -245,6 +250,8 @@ type (
 		unasked
 		conn env.Conn
 		err  error
+
+		switched *Switched // nil unless conn came by a Kafka listener
 	}
 )
 
@@ -317,7 +324,7 @@ func (l *link) move(ctx *actors.Context, address string) {
 }
 
 func (l *link) dial(ctx *actors.Context) {
-	l.phase = dialing
+	l.phase, l.attempted = dialing, l.address
 	sys, self := ctx.System(), ctx.Self()
 	l.Net.Dial(l.address, dialMax, func(conn env.Conn, err error) { sys.Send(self, &opened{conn: conn, err: err}) })
 }
@@ -337,7 +344,10 @@ func (l *link) opened(ctx *actors.Context, m *opened) {
 
 // unmet says more of a connection that was closed before the other side had said a word, as a Kafka listener does.
 func (l *link) unmet(err error) error {
-	if why := endOf(err); l.phase == meeting && l.greeting.heard == 0 && why.End == EndedClosed {
+	if why, ok := err.(*EndError); ok && why.End == EndedForeign && l.Self.Client && l.greeting.heard == 0 {
+		return ErrNoBroker
+	}
+	if why := endOf(err); l.phase == meeting && l.greeting.heard == 0 && why.End == EndedClosed && !l.Self.Client {
 		return &EndError{EndedClosed, "the peer closed the connection without responding: check that the port is in its peer.listeners, not listeners, and that it has the same peer.security.protocol"}
 	}
 	return err
@@ -355,6 +365,8 @@ func (l *link) arrived(ctx *actors.Context, m *arrived) {
 			l.greet(ctx, f)
 		case (f.kind == kindReply || f.kind == kindUnanswered) && l.phase == together:
 			l.answered(ctx, f)
+		case f.kind == kindReauthenticate && l.Self.Client:
+			ctx.Send(l.hub, seek{address: l.address, once: true})
 		default:
 			l.parting = fmt.Errorf("%w: unexpected frame type %d on an outbound connection", codec.ErrMalformed, f.kind)
 		}
@@ -368,8 +380,11 @@ func (l *link) greet(ctx *actors.Context, f frame) {
 		l.parting = err
 		return
 	}
+	if done {
+		l.dialed(ctx, l.greeting.peer.Node, nil)
+	}
 	if done && l.node == protocol.NoNode {
-		ctx.Send(l.hub, located{connect{node: l.greeting.peer.Node, address: l.address}})
+		ctx.Send(l.hub, located{connect{node: l.greeting.peer.Node, address: l.foundAt()}})
 		l.sought(ctx, Sought{Address: l.address, Node: l.greeting.peer.Node})
 		l.parting = errStopping
 		return

@@ -37,7 +37,8 @@ type Config struct {
 	// Accepted are further secrets that other nodes may connect with; the empty string accepts those without one.
 	Accepted []string
 
-	applicationsOnly bool // set by ListenForApplications
+	applicationsOnly bool         // set by ListenForApplications
+	requests         *codec.Table // what sessions decode; nil: all of Table
 }
 
 // Links are all links of a node, and its port for other nodes.
@@ -197,7 +198,8 @@ type guest struct {
 	admitted bool
 	peer     Identity
 	lane     Lane
-	tab      *tab // of an application
+	tab      *tab   // of an application
+	login    *Login // nil unless it came by a Kafka listener
 	// A session is let in when those have ended in whose place it comes: behind counts them, and successor is who waits for this one.
 	behind    int
 	successor *guest
@@ -223,7 +225,9 @@ func (h *hub) Receive(ctx *actors.Context, msg any) {
 	case prune:
 		h.prune(ctx, m.node)
 	case *opened:
-		h.accept(ctx, m.conn)
+		h.accept(ctx, m.conn, m.switched)
+	case authenticated:
+		h.authenticated(ctx, m)
 	case claim:
 		h.claimed(ctx, m)
 	case turnedDown:
@@ -317,16 +321,21 @@ func (h *hub) disconnect(ctx *actors.Context, node protocol.NodeID) {
 }
 
 // accept begins a session with whoever connected.
-func (h *hub) accept(ctx *actors.Context, conn env.Conn) {
+func (h *hub) accept(ctx *actors.Context, conn env.Conn, switched *Switched) {
 	h.Metrics.Accepted.Add(1)
 	if len(h.lobby) == greetingsMax {
 		out := h.lobby.crowding()
 		h.lobby.leave(out)
 		ctx.Send(out.pid, crowdedOut{})
 	}
-	self := ctx.Self()
-	pid := ctx.Spawn(actors.Spec{New: func() actors.Actor { return newSession(h.Config, h.links, self, conn) }})
+	s := newSession(h.Config, h.links, ctx.Self(), conn)
+	s.switched = switched
+	pid := ctx.Spawn(actors.Spec{New: func() actors.Actor { return s }})
 	g := &guest{pid: pid, host: hostOf(conn.Remote())}
+	if switched != nil {
+		g.login = switched.Login
+		g.tab = &tab{Stay: Stay{Memory: switched.Memory, MessageMax: switched.MessageMax, Leave: func() {}}}
+	}
 	h.sessions[pid.ID()], h.lobby = g, append(h.lobby, g)
 }
 
@@ -419,14 +428,7 @@ func (h *hub) ended(ctx *actors.Context, old *guest) {
 // admit decides whether a node may come in, given who is there, and in whose place: one that connects anew takes its own. Another process with the
 // same directory is the node after a new start, or that of a copy, which must not speak for it: it has to wait until the earlier process is gone.
 func (h *hub) admit(ctx *actors.Context, m claim) (replaced []*guest, err error) {
-	var there []*guest
-	for _, g := range h.sessions {
-		if g.admitted && g.peer.same(&m.peer) {
-			there = append(there, g)
-		}
-	}
-	slices.SortFunc(there, func(a, b *guest) int { return cmp.Compare(a.pid.ID(), b.pid.ID()) })
-	for _, g := range there {
+	for _, g := range h.sessionsOf(&m.peer, h.sessions[m.by.ID()].login) {
 		switch {
 		case g.peer.Directory != m.peer.Directory:
 			return nil, &EndError{EndedDuplicate, fmt.Sprintf("node.id %d is in use by a node with a different directory (directory.id %s): give each a unique node.id",
@@ -440,6 +442,17 @@ func (h *hub) admit(ctx *actors.Context, m claim) (replaced []*guest, err error)
 		}
 	}
 	return replaced, err
+}
+
+// sessionsOf returns the admitted sessions of a node or client, in a fixed order.
+func (h *hub) sessionsOf(id *Identity, login *Login) (there []*guest) {
+	for _, g := range h.sessions {
+		if g.admitted && g.peer.same(id) && g.login.same(login) {
+			there = append(there, g)
+		}
+	}
+	slices.SortFunc(there, func(a, b *guest) int { return cmp.Compare(a.pid.ID(), b.pid.ID()) })
+	return there
 }
 
 // logInterval is how often the log says that a connection was refused for a reason.

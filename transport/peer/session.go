@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"net/netip"
@@ -29,6 +30,10 @@ type session struct {
 	tab     *tab          // nil: of a node
 	sending int           // bytes of the tab, for answers that have left the queue and are not written
 	stalled time.Duration // since an answer has left it, while there are some
+
+	switched *Switched      // nil unless it came by a Kafka listener
+	login    *Login         // the latest of such a client
+	expiry   actors.TimerID // of checkExpiry
 }
 
 // pending is a command that a router has.
@@ -73,7 +78,10 @@ func (s *session) Receive(ctx *actors.Context, msg any) {
 	case actors.Started:
 		s.greeting = &greeting{self: &s.Self, secret: []byte(s.Secret), clients: []byte(s.Clients), nonce: nonce(ctx)}
 		s.greeting.accepted, s.greeting.applicationsOnly = s.Accepted, s.applicationsOnly
-		s.open(ctx, s.conn, s.Table)
+		if s.switched != nil {
+			s.beginSwitched()
+		}
+		s.open(ctx, s.conn, cmp.Or(s.requests, s.Table))
 		ctx.After(tickInterval, tick{})
 	case *arrived:
 		if m.by == s.inlet {
@@ -88,6 +96,12 @@ func (s *session) Receive(ctx *actors.Context, msg any) {
 		}
 	case admitted:
 		s.admitted(m)
+		s.watchExpiry(ctx)
+	case authenticated:
+		s.login = m.login
+		s.watchExpiry(ctx)
+	case checkExpiry:
+		s.checkExpiry(ctx)
 	case crowdedOut:
 		s.end(ctx, errCrowded)
 	case abandon:
@@ -128,7 +142,10 @@ func (s *session) end(ctx *actors.Context, err error) {
 		return
 	}
 	why := endOf(err)
-	if !s.together && !s.greeting.seeking || why.End >= EndedForeign { // the latter: by the dialer, who had the last word
+	switch {
+	case s.switched != nil:
+		s.switched.Ending(why)
+	case !s.together && !s.greeting.seeking, why.End >= EndedForeign: // the latter: the dialer rejected this node
 		ctx.Send(s.hub, turnedDown{s.conn.Remote(), why})
 	}
 	s.close()
@@ -143,6 +160,8 @@ func (s *session) arrived(ctx *actors.Context, m *arrived) {
 	for _, f := range m.frames {
 		switch {
 		case s.parting != nil || s.serve(ctx, f):
+		case s.expired(ctx):
+			s.parting = errExpired
 		case f.kind == kindGreeting:
 			s.greet(ctx, f)
 		case f.kind == kindMessage && s.together:
@@ -161,6 +180,9 @@ func (s *session) greet(ctx *actors.Context, f frame) {
 		return
 	}
 	s.lane = s.greeting.lane
+	if done && s.login != nil {
+		ctx.Send(s.hub, authenticated{client: s.greeting.peer, login: s.login})
+	}
 	switch {
 	case done && s.greeting.seeking:
 		s.greeting.welcome()
