@@ -233,6 +233,9 @@ func (c *conn) handle() error {
 		if err := c.await(); err != nil {
 			return err
 		}
+		if c.switches() {
+			return c.serveNative()
+		}
 		f, ok, err := c.cutter.Next()
 		if !ok {
 			c.frame.look(c.cutter)

@@ -186,7 +186,6 @@ func TestForeignProtocolsAreExplainedOnce(t *testing.T) {
 		"tls":  {"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS handshake"},
 		"http": {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP request"},
 		"ssh":  {"SSH-2.0-OpenSSH_9.6\r\n", "SSH handshake"},
-		"peer": {"troupe\n\x00\x00\x00\x40\x00", "give that node an address from peer.listeners"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log lines

@@ -43,6 +43,11 @@
 // who it is (api.Conn.Admit, the one gate), and after a failure it is not Ready until it ends. Then its principal stays with the
 // connection. On an SSL listener a certificate that the client shows tells its principal, before the first request.
 //
+// # Native clients
+//
+// In place of its first request after authentication, a client may begin the protocol of transport/peer. The connection
+// keeps its principal and still counts against the bounds of connections and memory: native.go.
+//
 // # Hostile peers
 //
 // Nothing is allocated for what is only announced. A request that cannot be decoded, or that asks for a key or version that is not

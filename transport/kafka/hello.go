@@ -11,7 +11,7 @@ func foreign(prefix []byte) string {
 	case bytes.HasPrefix(prefix, []byte("SSH-")):
 		return "an SSH handshake: this port serves the Kafka protocol"
 	case bytes.HasPrefix(prefix, []byte("trou")): // troupe: see package peer
-		return "a handshake from another node: this port is for clients; give that node an address from peer.listeners"
+		return "the native protocol without TLS: set Config.TLS in a client; give a node an address from peer.listeners"
 	}
 	for _, method := range []string{"GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "} {
 		if bytes.HasPrefix(prefix, []byte(method)) {

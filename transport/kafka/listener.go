@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
+	"github.com/troupe-broker/troupe/transport/peer"
 )
 
 // ListenerConfig describes one listener. Zero values mean Kafka's defaults.
@@ -48,6 +49,8 @@ type ListenerConfig struct {
 	AutotuneSend bool
 	// ReceiveGrowth, if set, is the node's budget for growing the sockets of remote clients beyond ReceiveBuffer.
 	ReceiveGrowth *wire.Memory
+	// Native takes the connections that switch to the native protocol: see peer.ServeSwitched. nil rejects them.
+	Native func(*peer.Switched)
 }
 
 // Principal names the client, as type:name, that showed a certificate which is believed. An error ends the connection.

@@ -190,6 +190,14 @@ func (c *Cutter) Next() (f Frame, ok bool, err error) {
 // Partial reports whether a frame has begun to arrive and is not whole.
 func (c *Cutter) Partial() bool { return c.end > c.start }
 
+// Pending returns the bytes that Next has not cut yet. They are valid until the next call of another method.
+func (c *Cutter) Pending() []byte {
+	if !c.Partial() {
+		return nil
+	}
+	return c.buf.Bytes()[c.start:c.end]
+}
+
 // Held is the size of the buffer that the cutter holds, in bytes.
 func (c *Cutter) Held() int {
 	if c.buf == nil {
