@@ -20,6 +20,9 @@ var peerKeys = []Key{
 		Doc: "Secret that authenticates native applications (transport/native) on peer.listeners, the same on all nodes; it does not let them connect as nodes; if only peer.secret is set, applications are rejected."},
 	{Name: "peer.client.principal", Type: String, Default: "User:applications", Valid: principal, Enforced: true,
 		Doc: "Principal of applications that authenticate with peer.client.secret; its quotas apply, and its ACLs if an authorizer is set."},
+	{Name: "native.clients.enable", Type: Boolean, Default: "true", Enforced: true,
+		Doc: "Whether native Go clients may use the Kafka listeners, where they authenticate like Kafka clients; " +
+			"it does not affect peer.listeners."},
 	{Name: "peer.join", Type: List, Default: "", Valid: addresses, Enforced: true,
 		Doc: "The peer.listeners addresses of any cluster nodes, as host:port separated by commas; a node with empty directories joins the cluster it finds there; afterwards they are used only for discovery."},
 	{Name: "peer.bootstrap.expect", Type: Int, Default: "0", Valid: atLeast(0), Enforced: true,

@@ -68,8 +68,14 @@ func TestDevServesNativeClients(t *testing.T) {
 			}
 		})
 	}
+	t.Run("the Kafka listener without a secret", func(t *testing.T) {
+		address := strings.Fields(devNative(t, acls+" --set super.users=User:ANONYMOUS"))[0]
+		if err := produceNatively(t, address, "", time.Minute); err != nil {
+			t.Fatal(address, err)
+		}
+	})
 	t.Run("off without a secret", func(t *testing.T) {
-		if got := devNative(t, acls); !strings.HasPrefix(got, "off: ") {
+		if got := devNative(t, acls+" --set native.clients.enable=false"); !strings.HasPrefix(got, "off: ") {
 			t.Fatal(got)
 		}
 	})

@@ -24,6 +24,8 @@ type applicationPort struct {
 	mu     sync.Mutex
 	router actors.PID  // zero before ServeApplications
 	links  *peer.Links // nil unless the port is open
+
+	routers []actors.PID // router and that of the Kafka listeners, once they exist
 }
 
 // ServeApplications opens a loopback port for native clients on a started node, and returns its address. Port 0 picks
@@ -45,12 +47,10 @@ func (n *Node) ServeApplications(port uint16, others ...*Node) (address string, 
 	if p.router.IsZero() {
 		terms, nodes := n.applicationTerms(), append([]*Node{n}, others...)
 		terms.Address = func(id protocol.NodeID) string { return applicationAddress(nodes, id) }
-		terms.AutoCreate = func() bool { return n.apiSettings().AutoCreateTopicsEnable }
-		p.router, err = n.spawnApplicationRouter("local-applications", terms)
+		p.router, err = n.addApplicationRouter("local-applications", terms)
 		if err != nil {
 			return "", err
 		}
-		n.system.Send(p.router, native.ImageChanged{Image: n.images.Load()})
 	}
 	p.links, err = peer.ListenForApplications(n.system, peer.Config{
 		Self: n.self, Clients: s.Peer.Clients, Address: fmt.Sprint("127.0.0.1:", port), Net: n.env.Net,
@@ -62,6 +62,34 @@ func (n *Node) ServeApplications(port uint16, others ...*Node) (address string, 
 	}
 	return p.links.Address(), nil
 }
+
+// serveSwitched returns kafka.ListenerConfig.Native.
+func (n *Node) serveSwitched() (func(*peer.Switched), error) {
+	if !n.settings.Bool("native.clients.enable") {
+		return nil, nil
+	}
+	n.applications.mu.Lock()
+	defer n.applications.mu.Unlock()
+	router, err := n.addApplicationRouter("listener-applications", n.applicationTerms())
+	if err != nil {
+		return nil, err
+	}
+	return peer.ServeSwitched(n.system, n.self, router)
+}
+
+// addApplicationRouter spawns a router on a running node. The caller holds applications.mu.
+func (n *Node) addApplicationRouter(name string, terms *native.Terms) (actors.PID, error) {
+	terms.AutoCreate = n.autoCreatesTopics
+	router, err := n.spawnApplicationRouter(name, terms)
+	if err != nil {
+		return actors.PID{}, err
+	}
+	n.applications.routers = append(n.applications.routers, router)
+	n.system.Send(router, native.ImageChanged{Image: n.images.Load()})
+	return router, nil
+}
+
+func (n *Node) autoCreatesTopics() bool { return n.apiSettings().AutoCreateTopicsEnable }
 
 // applicationAddress is a node's port for applications, or the empty string if it has none among nodes.
 func applicationAddress(nodes []*Node, id protocol.NodeID) string {
@@ -82,8 +110,8 @@ func (n *Node) notifyApplications(delta image.Delta) {
 	p := &n.applications
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.router.IsZero() {
-		n.system.Send(p.router, native.ImageChanged{Image: n.images.Load(), Delta: delta})
+	for _, router := range p.routers {
+		n.system.Send(router, native.ImageChanged{Image: n.images.Load(), Delta: delta})
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 	"github.com/troupe-broker/troupe/transport/otlp"
+	"github.com/troupe-broker/troupe/transport/peer"
 )
 
 const (
@@ -161,8 +162,12 @@ func (n *Node) serve(ctx context.Context, ready <-chan struct{}) error {
 	if err := n.serveServices(ctx); err != nil {
 		return err
 	}
+	native, err := n.serveSwitched()
+	if err != nil {
+		return err
+	}
 	for _, l := range n.settings.Listeners {
-		if err := n.serveKafka(ctx, l, n.bounds); err != nil {
+		if err := n.serveKafka(ctx, l, n.bounds, native); err != nil {
 			return err
 		}
 	}
@@ -270,7 +275,7 @@ func (n *Node) newBounds() bounds {
 }
 
 // serveKafka opens one listener on every address its host stands for.
-func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds) error {
+func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds, native func(*peer.Switched)) error {
 	authentication, err := n.logins.authentication(l)
 	if err != nil {
 		return err
@@ -281,7 +286,7 @@ func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds) erro
 			Name: l.Name, Address: address, Listen: n.config.Listen, RequestMaxBytes: int32(n.settings.SocketRequestMaxBytes), IdleMax: n.settings.ConnectionsMaxIdle,
 			Admission: b.admission, Replies: b.replies, Unpacking: b.unpacking, Backlog: b.backlog, Memory: b.memory, Lobby: b.lobby,
 			SendBuffer: b.sockets.send, AutotuneSend: b.sockets.autotuneSend,
-			ReceiveBuffer: b.sockets.receive, ReceiveGrowth: b.sockets.receiveGrowth,
+			ReceiveBuffer: b.sockets.receive, ReceiveGrowth: b.sockets.receiveGrowth, Native: native,
 			Protected: authentication == nil && !demands(session) && n.settings.Protects(),
 			TLS:       session, Principal: principal, Authentication: authentication, TokenMaxBytes: n.settings.TokenMax(l.Name),
 		})

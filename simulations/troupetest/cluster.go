@@ -143,6 +143,7 @@ func (c *Cluster) start(i int, found node.Cluster) error {
 	defer cancel()
 	how := node.Config{Version: "troupetest", Settings: settings, Cluster: found, Logger: c.log.With("at", i+1), OnFailure: func(f actors.Failure) { c.failed(i, f) }}
 	how.Schemas, how.SchemaValidator, how.Restore = state.New(), validate.New, c.restore
+	how.PeerAutoCreate = true
 	if c.sockets != nil {
 		how.Listen = c.sockets.Listen
 	}
@@ -207,7 +208,7 @@ func (c *Cluster) end() error {
 	return errors.Join(errs...)
 }
 
-// Bootstrap are the addresses for Kafka clients, host:port, of all nodes, whether they are up or not.
+// Bootstrap are the addresses for Kafka and native clients, host:port, of all nodes, whether they are up or not.
 func (c *Cluster) Bootstrap() (out []string) {
 	for i := range c.nodes {
 		out = append(out, c.kafka(i))

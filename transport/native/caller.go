@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"net/netip"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -19,14 +20,25 @@ type caller struct {
 	groups   []string // of the principal, from its token
 }
 
+// noAddress is the address of a node that lacks the client's listener. An empty one would stand for peer.listeners.
+const noAddress = "-"
+
 func newCaller(terms *Terms, m *peer.FromApplication) *caller {
-	return &caller{Terms: terms, address: m.Address, listener: Listener}
+	c := &caller{Terms: terms, address: m.Address, listener: Listener, clientID: m.ClientID}
+	if login := m.Login; login != nil {
+		own := *terms
+		own.Principal = login.Principal
+		own.Address = func(id protocol.NodeID) string { return cmp.Or(login.Advertised(id), noAddress) }
+		c.Terms, c.listener, c.groups = &own, login.Listener, login.Groups
+	}
+	return c
 }
 
 // requester is the caller as logs and the controller know it.
 func (c *caller) requester() protocol.Requester {
 	by := protocol.Requester{Client: "an application"}
 	if c != nil {
+		by.Client = cmp.Or(c.clientID, by.Client)
 		if by.Principal = c.Principal; c.address.IsValid() {
 			by.Address = c.address.String()
 		}
@@ -36,7 +48,7 @@ func (c *caller) requester() protocol.Requester {
 
 // decide decides. Applications delete no topics and ask for no epochs, so to create one is their only deed.
 func (c *caller) decide(img *image.Image, want acl.Action) acl.Verdict {
-	by := acl.Client{Principal: c.Principal, Address: c.address}
+	by := acl.Client{Principal: c.Principal, Address: c.address, Groups: acl.NewGroups(c.groups)}
 	if want.Operation == protocol.ACLIdempotentWrite && c.Policy.MayHaveProducerID(img.ACLs(), by) {
 		return acl.Verdict{Allowed: true}
 	}

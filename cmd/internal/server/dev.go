@@ -56,7 +56,8 @@ func Dev(a *shell.App) *cobra.Command {
 			"The schema registry is at the URLs printed as Schemas: port 8081, or any free port if that is in use\n" +
 			"and for further nodes. --registry-port fixes them; --set schema.registry.listeners= disables it.\n\n" +
 			"Go actors (transport/protoclient, transport/native) connect to the address printed as Native. It has\n" +
-			"port 9787, or any free port if that is in use or --port is not 9092. --native-port fixes it.",
+			"port 9787, or any free port if that is in use or --port is not 9092. --native-port fixes it.\n" +
+			"They can also use the Kafka address, which is where SASL and TLS apply.",
 		Example: "  troupe dev\n  troupe dev --nodes 3\n  troupe dev --topics orders:6,payments --data /tmp/try\n  troupe dev --set connect.enable=true",
 	}
 	f := cmd.Flags()

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"errors"
+
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -18,6 +20,9 @@ func (d *devFlags) serveNative(nodes []*node.Node) (string, error) {
 	switch {
 	case err == nil:
 		return address, nil
+	case d.nativePort == 0 && errors.Is(err, node.ErrNoClientSecret) &&
+		nodes[0].Images().Broker().Bool("native.clients.enable"):
+		return nodes[0].KafkaAddresses()[0] + " (the Kafka listener, with its authentication)", nil
 	case d.nativePort == 0:
 		return "off: " + err.Error(), nil
 	}
