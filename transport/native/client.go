@@ -10,6 +10,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/sasl"
+
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/env"
@@ -20,9 +22,14 @@ import (
 
 // Config says which cluster to be a client of.
 type Config struct {
-	Addresses []string // host:port of peer.listeners, of one node or more: from there the client finds the others
-	Secret    string   // peer.client.secret of the nodes
-	// TLS is for nodes with peer.security.protocol=SSL; package ssl makes it of Kafka's settings. nil: plaintext.
+	// Addresses has host:port of one broker or more, from which the client finds the others: the bootstrap addresses of
+	// a Kafka listener, or else addresses of peer.listeners.
+	Addresses []string
+	Secret    string // peer.client.secret of the nodes; not for a Kafka listener
+	// SASL authenticates on a Kafka listener, with a mechanism from franz-go's pkg/sasl: scram, oauth or plain. It is
+	// used concurrently, for every connection and re-authentication, so a token callback should cache its token.
+	SASL sasl.Mechanism
+	// TLS is for ports with TLS, and has the client certificate for mTLS. Package ssl makes it of Kafka's settings.
 	TLS *tls.Config
 	// Rack has consumers read from replicas there, as client.rack does for Kafka's, if the nodes' replica.selector.class is RackAwareReplicaSelector.
 	Rack string
@@ -31,10 +38,10 @@ type Config struct {
 	// The rest may be zero.
 	Env        env.Env              // the operating system
 	Dispatcher actors.Dispatcher    // runs the actors; a pool of threads
-	Logger     *slog.Logger         // silence
+	Logger     *slog.Logger         // slog.Default(), for warnings and errors only
 	OnFailure  func(actors.Failure) // hears of every panic of an actor
-	// OnConnection is called when the client loses its last broker, with the cause, and with nil when it has one again.
-	// It must not block.
+	// OnConnection is called when the client loses its last broker, with the cause, again if the cause changes, and
+	// with nil when it has a broker again. It must not block.
 	OnConnection func(lost error)
 }
 
@@ -45,13 +52,23 @@ type Client struct {
 	links   *peer.Links
 	metrics peer.Metrics
 	known   atomic.Pointer[routes]
-	trouble atomic.Pointer[string] // why there is no node, as far as was heard last
+	trouble atomic.Pointer[error] // of the last attempt to connect that failed
+
+	dialer *dialer // nil on a simulated network
 }
 
-// Connect makes a client and waits until it knows the cluster.
+// Connect makes a client and waits until it knows the cluster. It retries network errors until ctx ends, but returns a
+// permanent error as soon as every address has failed. Such an error wraps:
+//
+//   - protocol.SaslAuthenticationFailed for a wrong or missing password, token or secret;
+//   - protocol.UnsupportedSaslMechanism, or protocol.IllegalSaslState if the listener has no SASL;
+//   - protocol.UnsupportedVersion if the listener does not serve native clients;
+//   - the error of crypto/tls, or that of the SASL callback.
 func Connect(ctx context.Context, c Config) (*Client, error) {
 	ready := make(chan struct{})
-	out, err := Join(c, func() { close(ready) })
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	out, err := join(c, func() { close(ready) }, fail)
 	if err != nil {
 		return nil, err
 	}
@@ -60,9 +77,12 @@ func Connect(ctx context.Context, c Config) (*Client, error) {
 		return out, nil
 	case <-ctx.Done():
 	}
-	err = fmt.Errorf("no cluster at %v: %w", c.Addresses, context.Cause(ctx))
-	if why := out.trouble.Load(); why != nil {
-		err = fmt.Errorf("%w: %s", err, *why)
+	err = context.Cause(ctx)
+	if !errors.Is(err, errCannotConnect) {
+		err = fmt.Errorf("no cluster at %v: %w", c.Addresses, err)
+		if why := out.trouble.Load(); why != nil {
+			err = fmt.Errorf("%w: %w", err, *why)
+		}
 	}
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeMax)
 	defer cancel()
@@ -70,24 +90,57 @@ func Connect(ctx context.Context, c Config) (*Client, error) {
 }
 
 // Join is Connect for those who cannot wait: ready is called once, on any thread, and must not block.
-func Join(c Config, ready func()) (*Client, error) {
+// It logs permanent errors and keeps trying.
+func Join(c Config, ready func()) (*Client, error) { return join(c, ready, nil) }
+
+// clientIDMax bounds Config.ClientID, in bytes.
+const clientIDMax = 1024
+
+// complete validates the configuration and fills in its defaults.
+func (c *Config) complete() error {
+	if c.SASL != nil && c.Secret != "" {
+		return errors.New("set either Config.SASL, for a Kafka listener, or Config.Secret, for peer.listeners")
+	}
+	if len(c.ClientID) > clientIDMax {
+		return fmt.Errorf("the client ID has %d bytes; the limit is %d", len(c.ClientID), clientIDMax)
+	}
 	if c.Env.Clock == nil {
 		c.Env = osenv.New()
 	}
-	if c.TLS != nil {
-		c.Env.Net = osenv.TCP{Client: func() *tls.Config { return c.TLS }}
+	if c.Logger == nil {
+		c.Logger = slog.New(warningsOnly{slog.Default().Handler()})
+	}
+	return nil
+}
+
+// join calls fail, unless that is nil, with each permanent error before ready.
+func join(c Config, ready func(), fail func(error)) (*Client, error) {
+	if err := c.complete(); err != nil {
+		return nil, err
+	}
+	dialer, err := newDialer(&c)
+	if err != nil {
+		return nil, err
+	}
+	if dialer != nil {
+		c.Env.Net = dialer
 	}
 	self := peer.Identity{Node: protocol.NoNode, Client: true}
+	if c.ClientID != "" {
+		self.Features = []string{peer.ClientIDFeature + c.ClientID}
+	}
 	binary.BigEndian.PutUint64(self.Incarnation[:], c.Env.Rand.Uint64())
 	binary.BigEndian.PutUint64(self.Incarnation[8:], c.Env.Rand.Uint64())
 	self.Directory = hex.EncodeToString(self.Incarnation[:])
-	out := &Client{system: actors.NewSystem(actors.Config{
+	out := &Client{dialer: dialer, system: actors.NewSystem(actors.Config{
 		Address: self.Address(), Env: c.Env, Dispatcher: c.Dispatcher, Logger: c.Logger, OnFailure: c.OnFailure,
 	})}
 	out.known.Store(&routes{offset: -1, home: protocol.NoNode})
 	follower, err := out.system.Spawn(actors.Spec{Name: "routes", New: func() actors.Actor {
 		return &follower{Client: out,
 			rack: c.Rack, ready: ready, addresses: map[protocol.NodeID]string{}, onConnection: c.OnConnection,
+			fail: fail, bootstrap: newBootstrap(c.Addresses), warnings: warnings{},
+			named: c.ClientID != "", authenticates: c.SASL != nil,
 		}
 	}})
 	if err == nil {
@@ -114,6 +167,9 @@ func (c *Client) Routes() client.Routes { return present{c} }
 // Close stops all actors of the system, and then the links; what producers have not sent is refused. Consumers that nobody stopped before
 // (protocol.StopConsuming) commit what was acknowledged and leave their groups, without waiting for what their actors have.
 func (c *Client) Close(ctx context.Context) error {
+	if c.dialer != nil {
+		defer c.dialer.stop()
+	}
 	err := c.system.Retire(ctx, c.links.Actor())
 	if err == nil {
 		c.flush(ctx)

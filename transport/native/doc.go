@@ -1,7 +1,7 @@
 // Package native makes actors in other processes clients of a cluster: they produce, and consume in groups, by the messages of actors/client, over
 // links like those between nodes (transport/peer).
 //
-//	cluster, err := native.Connect(ctx, native.Config{Addresses: []string{"a:9095", "b:9095"}, Secret: secret}) // of peer.listeners
+//	cluster, err := native.Connect(ctx, native.Config{Addresses: []string{"a:9092", "b:9092"}})
 //	producer, err := cluster.System().Spawn(client.Produce(client.Production{Routes: cluster.Routes()}))
 //
 // cmd/example is a whole program. Applications with their own protoactor-go system use transport/protoclient.
@@ -16,11 +16,14 @@
 // no record for an internal topic, and of the commands for the controller only that which makes the topics of a streams application (actors/streams/ensemble). These it knows by
 // their names, -changelog and -repartition at the end; the latter are the only ones whose records a client can delete.
 // Where Terms.AutoCreate allows it, a client can also create other topics, with the default settings.
-// It checks batches as connections do for Kafka's clients. Where there is an authorizer a
-// client is held to the ACLs of one principal (peer.client.principal), which is that of all who prove themselves by the same peer.client.secret, and in any case to
-// its quotas (Terms). With that secret nobody can say to be a node. Where nodes speak TLS (peer.security.protocol) it does so by Config.TLS.
+// It checks batches as connections do for Kafka's clients.
 //
-// Its connections and what it has under way count among those of Kafka's clients (peer.Door). Where there is no room for it, it is told so and dials again.
+// # Identity
+//
+// On a Kafka listener a client authenticates like any other, by Config.SASL or a certificate in Config.TLS, and then
+// switches the connection to the native protocol. It has the ACLs and quotas of that principal, and uses the listener's
+// advertised addresses. On peer.listeners all clients share peer.client.secret and peer.client.principal; that secret
+// lets no client act as a node. On either port its connections and memory count among those of Kafka's clients.
 //
 // With Config.Rack its consumers read from followers in their rack, which a node names with the leaders (KIP-392).
 //

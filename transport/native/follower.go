@@ -1,7 +1,7 @@
 package native
 
 import (
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -35,6 +35,14 @@ type follower struct {
 	checked   protocol.NodeID            // that node
 
 	onConnection func(lost error) // may be nil
+	fail         func(error)      // ends Connect; may be nil
+	bootstrap    bootstrap
+	outage       outage
+	warnings     warnings
+
+	named         bool // there is a client ID, and no warning yet that a broker ignores it
+	authenticates bool // with SASL
+	refresh       bool // ask for all routes: the groups of a new token may see other topics
 }
 
 type askAgain struct{}
@@ -44,11 +52,8 @@ func (f *follower) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *peer.Changed:
 		f.changed(ctx, m)
-	case *peer.Sought:
-		if m.Node == protocol.NoNode {
-			why := m.Address + ": " + m.Why
-			f.trouble.Store(&why)
-		}
+	case *peer.Dialed:
+		f.dialed(ctx, m)
 	case *protocol.RoutesFollowed:
 		if m.ID == f.asking {
 			f.asking = 0
@@ -76,8 +81,6 @@ func (f *follower) changed(ctx *actors.Context, m *peer.Changed) {
 			now.linked = map[protocol.NodeID]peer.Identity{}
 		}
 		now.linked[m.Node] = m.Peer
-	} else {
-		f.trouble.Store(&m.Why)
 	}
 	if _, ok := now.linked[now.home]; !ok {
 		now.home = protocol.NoNode
@@ -85,21 +88,66 @@ func (f *follower) changed(ctx *actors.Context, m *peer.Changed) {
 			now.home = there[ctx.Rand()%uint64(len(there))]
 		}
 	}
-	before := f.known.Swap(&now)
-	switch {
-	case f.onConnection == nil || f.ready != nil:
-	case len(before.linked) > 0 && len(now.linked) == 0:
-		f.onConnection(errors.New(m.Why))
-	case len(before.linked) == 0 && len(now.linked) > 0:
-		f.onConnection(nil)
+	f.known.Store(&now)
+	if m.Up {
+		f.connected(ctx, m)
 	}
 	f.ask(ctx)
+}
+
+func (f *follower) connected(ctx *actors.Context, m *peer.Changed) {
+	if f.named && !slices.Contains(m.Peer.Features, peer.ClientIDFeature) {
+		f.named = false
+		ctx.Logger().Warn("the broker is too old to use the client ID for quotas and logs", "broker", m.Node)
+	}
+	if f.outage.end() {
+		ctx.Logger().Info("connected to the cluster again", "broker", m.Node)
+		f.notify(nil)
+	}
+}
+
+// dialed reports an attempt that failed: to Connect, as an outage, or as a warning.
+func (f *follower) dialed(ctx *actors.Context, m *peer.Dialed) {
+	if f.dialer != nil {
+		f.dialer.note(m)
+	}
+	if f.ready != nil && f.fail != nil {
+		if fatal := f.bootstrap.dialed(m); fatal != nil {
+			f.fail(fmt.Errorf("%w to %w", errCannotConnect, causeOf(fatal)))
+			return
+		}
+	}
+	if m.Err == nil {
+		f.refresh = f.authenticates
+		return
+	}
+	cause := causeOf(m)
+	f.trouble.Store(&cause)
+	due := f.warnings.due(m, ctx.Mono())
+	alone := f.ready == nil && len(f.known.Load().linked) == 0
+	switch {
+	case alone && !m.Seeking && m.Lane == peer.Control && f.outage.failed(m):
+		ctx.Logger().Warn("no connection to any broker; retrying", "error", cause)
+		f.notify(cause)
+	case due:
+		ctx.Logger().Warn("cannot connect to a broker; retrying", "error", cause)
+	}
+}
+
+func (f *follower) notify(lost error) {
+	if f.onConnection != nil {
+		f.onConnection(lost)
+	}
 }
 
 func (f *follower) ask(ctx *actors.Context) {
 	now := f.known.Load()
 	if home, ok := now.router(now.home); ok && f.asking == 0 && !f.waits {
-		f.asking = ctx.Request(home, &protocol.FollowRoutes{Known: now.offset, Deadline: ctx.Mono() + followWait, Rack: f.rack}, followWait+followGrace)
+		m := &protocol.FollowRoutes{Known: now.offset, Deadline: ctx.Mono() + followWait, Rack: f.rack}
+		if f.refresh {
+			m.Known, f.refresh = -1, false
+		}
+		f.asking = ctx.Request(home, m, followWait+followGrace)
 	}
 }
 
@@ -120,7 +168,7 @@ func (f *follower) followed(ctx *actors.Context, m *protocol.RoutesFollowed) {
 	if f.known.Store(before.learn(m)); m.Offset <= before.offset {
 		f.check(ctx)
 	}
-	f.link(m.Nodes)
+	f.link(ctx, m.Nodes)
 	if f.ready != nil {
 		f.ready()
 		f.ready = nil
@@ -151,12 +199,17 @@ func (f *follower) compare(ctx *actors.Context, m *protocol.RoutesFollowed) {
 }
 
 // link keeps links to the nodes there are.
-func (f *follower) link(nodes []protocol.RouteNode) {
+func (f *follower) link(ctx *actors.Context, nodes []protocol.RouteNode) {
 	gone := maps.Clone(f.addresses)
 	for _, n := range nodes {
 		delete(gone, n.Node)
-		if n.Address != "" && f.addresses[n.Node] != n.Address {
-			f.addresses[n.Node] = n.Address
+		if n.Address == "" || f.addresses[n.Node] == n.Address {
+			continue
+		}
+		f.addresses[n.Node] = n.Address
+		if n.Address == noAddress {
+			ctx.Logger().Warn("a broker lacks the client's listener: its partitions are unavailable", "broker", n.Node)
+		} else {
 			f.links.Connect(n.Node, n.Address)
 		}
 	}
