@@ -19,6 +19,7 @@ security:
 config:
   default.replication.factor: 3
   min.insync.replicas: 2
+  # native.clients.enable: false  # keeps native Go clients off the Kafka listeners
 secretConfig: {}  # broker settings from Secrets, as SETTING: {name: SECRET, key: KEY}
 secretMounts: []  # names of Secrets to mount at /etc/troupe/secrets/NAME
 env: {}  # variables other than broker settings, as NAME: VALUE, or NAME: {valueFrom: SOURCE} as in a pod
