@@ -10,7 +10,7 @@ import (
 
 // Decode parses a record of the topic outside a topology.
 func (t Topic[K, V]) Decode(in *Input) (r Record[K, V], err error) {
-	t = t.filled()
+	t.fill()
 	err = parse(&t, in, &r, true)
 	return r, err
 }
@@ -18,7 +18,7 @@ func (t Topic[K, V]) Decode(in *Input) (r Record[K, V], err error) {
 // Encode serializes a record for the topic outside a topology. A nil pointer is null. The caller applies Partitioner
 // to PartitionBy.
 func (t Topic[K, V]) Encode(r Record[K, V]) (o Output, err error) {
-	t = t.filled()
+	t.fill()
 	o = Output{Topic: t.Name, Timestamp: r.Timestamp, Headers: r.Headers}
 	if !r.NoKey {
 		o.Key, err = encodeAlone(&t.Key, r.Key, &o, true)
@@ -31,6 +31,16 @@ func (t Topic[K, V]) Encode(r Record[K, V]) (o Output, err error) {
 		o.Value, err = encodeAlone(&t.Value, r.Value, &o, false)
 	}
 	return o, err
+}
+
+// fill is filled without its cost for a topic that has both serdes.
+func (t *Topic[K, V]) fill() {
+	if t.Key.Parse == nil || t.Key.Append == nil {
+		t.Key = Default[K]()
+	}
+	if t.Value.Parse == nil || t.Value.Append == nil {
+		t.Value = Default[V]()
+	}
 }
 
 func encodeAlone[T any](s *Serde[T], v T, o *Output, key bool) (b []byte, err error) {

@@ -98,8 +98,6 @@ type Config struct {
 	// Conditions returns the conditions of services that run beside the node, such as a Connect worker. It is called on
 	// any goroutine, and may be nil.
 	Conditions func() []condition.Found
-	// PeerAutoCreate applies auto.create.topics.enable to native clients on peer.listeners too, as on every other port.
-	PeerAutoCreate bool
 }
 
 // Node is one broker.

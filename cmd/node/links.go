@@ -71,9 +71,6 @@ func newLinks(n *Node) (l *links, err error) {
 	}
 	rackAware := n.settings.String("replica.selector.class") == config.RackAwareSelector
 	terms := n.applicationTerms()
-	if n.config.PeerAutoCreate {
-		terms.AutoCreate = n.autoCreatesTopics
-	}
 	if l.clients, err = n.system.Spawn(native.NewRouter("clients", (*routes)(n), rackAware, terms)); err != nil {
 		return nil, err
 	}

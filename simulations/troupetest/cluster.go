@@ -143,7 +143,6 @@ func (c *Cluster) start(i int, found node.Cluster) error {
 	defer cancel()
 	how := node.Config{Version: "troupetest", Settings: settings, Cluster: found, Logger: c.log.With("at", i+1), OnFailure: func(f actors.Failure) { c.failed(i, f) }}
 	how.Schemas, how.SchemaValidator, how.Restore = state.New(), validate.New, c.restore
-	how.PeerAutoCreate = true
 	if c.sockets != nil {
 		how.Listen = c.sockets.Listen
 	}

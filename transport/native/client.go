@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/transport/internal/warnlog"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
@@ -108,7 +109,7 @@ func (c *Config) complete() error {
 		c.Env = osenv.New()
 	}
 	if c.Logger == nil {
-		c.Logger = slog.New(warningsOnly{slog.Default().Handler()})
+		c.Logger = warnlog.Of(slog.Default())
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func counting(m *meter, work time.Duration) *actor.Props {
 
 // BenchmarkConsume reads 100-byte records from six partitions in a group, with default settings.
 func BenchmarkConsume(b *testing.B) {
-	const records = 10_000_000
+	const records = 5_000_000
 	broker := startBenchBroker(b)
 	topic := broker.fill(b, 6, records, 1024, make([]byte, 100))
 	b.Run("franz-go", func(b *testing.B) {

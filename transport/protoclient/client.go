@@ -1,6 +1,6 @@
 // Package protoclient lets plain protoactor-go actors produce and consume, in the application's own actor system.
 //
-//	client, err := protoclient.Connect(ctx, system, protoclient.Config{Addresses: []string{"127.0.0.1:9787"}})
+//	client, err := protoclient.Connect(ctx, system, protoclient.Config{Addresses: []string{"localhost:9092"}})
 //	producer, err := client.NewProducer(protoclient.ProducerConfig{})
 //	system.Root.Send(producer, &protoclient.Produce{Topic: "orders", Key: key, Value: value})
 //	_, err = client.Subscribe(pid, protoclient.Subscription{Topics: []string{"orders"}, Group: "billing"})
@@ -16,7 +16,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -27,13 +26,15 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/troupe-broker/troupe/transport/internal/warnlog"
 	"github.com/troupe-broker/troupe/transport/native"
 )
 
 // disconnectTimeout bounds each step that Close takes even if its context has ended.
 const disconnectTimeout = 2 * time.Second
 
-// Config names the cluster. Addresses has the Native address that troupe dev prints, or addresses of peer.listeners.
+// Config names the cluster and the application. Addresses has bootstrap addresses, as for a Kafka client. Logger
+// defaults to that of the actor system.
 type Config = native.Config
 
 // Client connects an actor system to a cluster. Its methods are safe for concurrent use.
@@ -69,7 +70,7 @@ func Connect(ctx context.Context, system *actor.ActorSystem, config Config) (*Cl
 	}
 	c.publisher = system.Root.SpawnPrefix(actor.PropsFromFunc(publish), "troupe-events")
 	if config.Logger == nil {
-		config.Logger = slog.New(warningsOnly{system.Logger().Handler()})
+		config.Logger = warnlog.Of(system.Logger())
 	}
 	config.OnConnection = c.connectionEvents(config.OnConnection)
 	var err error

@@ -58,9 +58,7 @@ func SubscribeDurable[S, M any](c *Client, d Durable[S, M]) (*actor.PID, error) 
 	if err := d.validate(); err != nil {
 		return nil, err
 	}
-	if d.State.Append == nil {
-		d.State = streams.Default[S]()
-	}
+	d.State, d.Topic.Key, d.Topic.Value = orDefault(d.State), orDefault(d.Topic.Key), orDefault(d.Topic.Value)
 	handle := func(call *ensemble.Call) ensemble.Result {
 		result, err := d.call(c, call)
 		if err != nil {
@@ -80,6 +78,13 @@ func SubscribeDurable[S, M any](c *Client, d Durable[S, M]) (*actor.PID, error) 
 		return nil, invalid(err.Error())
 	}
 	return h.spawn(spec)
+}
+
+func orDefault[T any](s streams.Serde[T]) streams.Serde[T] {
+	if s.Append == nil {
+		return streams.Default[T]()
+	}
+	return s
 }
 
 func (d *Durable[S, M]) validate() error {

@@ -1,7 +1,6 @@
 package protoclient
 
 import (
-	"context"
 	"log/slog"
 	"sync"
 	"time"
@@ -123,19 +122,4 @@ func (r *reporter) warn(message string, args ...any) {
 		b.omitted++
 	}
 	r.budgets[message] = b
-}
-
-// warningsOnly keeps the routine messages of troupe's runtime out of an application's log.
-type warningsOnly struct{ slog.Handler }
-
-func (h warningsOnly) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn && h.Handler.Enabled(ctx, level)
-}
-
-func (h warningsOnly) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return warningsOnly{h.Handler.WithAttrs(attrs)}
-}
-
-func (h warningsOnly) WithGroup(name string) slog.Handler {
-	return warningsOnly{h.Handler.WithGroup(name)}
 }

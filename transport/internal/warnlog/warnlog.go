@@ -1,11 +1,14 @@
-package native
+// Package warnlog keeps the routine messages of a client library out of an application's log.
+package warnlog
 
 import (
 	"context"
 	"log/slog"
 )
 
-// warningsOnly is a handler that drops everything below slog.LevelWarn.
+// Of returns a logger that drops everything below slog.LevelWarn.
+func Of(l *slog.Logger) *slog.Logger { return slog.New(warningsOnly{l.Handler()}) }
+
 type warningsOnly struct{ slog.Handler }
 
 // Enabled implements slog.Handler.
