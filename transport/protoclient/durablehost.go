@@ -15,6 +15,9 @@ import (
 // taskRetryWait is the pause before a partition is restored again after a failure that no record has caused.
 const taskRetryWait = 10 * time.Second
 
+// durableFetchBytes is small because a short record takes several times its size while it waits.
+const durableFetchBytes = 256 << 10
+
 // durableHost is the actor that stands for an ensemble of durable actors in the application's system.
 type durableHost struct {
 	actor.Mailbox
@@ -36,7 +39,7 @@ func newDurableHost(c *Client, config Subscription) *durableHost {
 func (h *durableHost) ensembleConfig() ensemble.Config {
 	return ensemble.Config{
 		Routes: h.client.cluster.Routes(), Owner: h.edge, ClientID: h.client.memberName(nil), RetryAfter: taskRetryWait,
-		OnDataLoss: func(loss DataLoss) { h.PostUserMessage(&loss) },
+		FetchBytes: durableFetchBytes, OnDataLoss: func(loss DataLoss) { h.PostUserMessage(&loss) },
 	}
 }
 
