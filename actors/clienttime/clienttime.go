@@ -1,6 +1,6 @@
-// Package clienttime protects record timestamps that pass through the franz-go client. It converts milliseconds to
-// 64-bit nanoseconds, which overflow silently outside the years 1677 to 2262. Such timestamps occur when a producer
-// writes microseconds or nanoseconds by mistake.
+// Package clienttime refuses record timestamps outside the years 1677 to 2262, which overflow silently in clients that
+// convert them to 64-bit nanoseconds, such as franz-go before v1.22.5. Such timestamps occur when a producer writes
+// microseconds or nanoseconds by mistake.
 package clienttime
 
 import (

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -108,9 +107,6 @@ func (c *Client) readRecords(ctx context.Context, f partitionFetch, want int,
 		got, next := kgo.ProcessFetchPartition(opts, rp, kgo.DefaultDecompressor(), nil)
 		if got.Err != nil {
 			return out, got.Err
-		}
-		if err := clienttime.Restore(ctx, c.Client, got.Records); err != nil {
-			return out, err
 		}
 		out = append(out, got.Records[:min(len(got.Records), want-len(out))]...)
 		if next <= opts.Offset {

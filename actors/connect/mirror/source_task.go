@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 )
@@ -110,11 +109,6 @@ func (t *sourceTask) Poll(ctx context.Context) ([]connect.Record, error) {
 	bounded, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	fetches := t.reader.PollRecords(bounded, pollMax)
-	if err := clienttime.RestoreFetches(ctx, t.reader, fetches); err != nil {
-		t.reader.Close()
-		t.reader = nil // another poll fetches these records again
-		return nil, err
-	}
 	records := make([]connect.Record, 0, fetches.NumRecords())
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) { records = t.take(records, t.lag.read(p.Records)) })
 	checkpoints, err := t.troubles(fetches)

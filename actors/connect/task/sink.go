@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/batches"
-	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
@@ -290,9 +289,6 @@ func (w *sink) wait(ctx, late context.Context, d time.Duration, changed <-chan s
 func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 	if len(records) == 0 {
 		return nil
-	}
-	if err := clienttime.Restore(late, w.client, records); err != nil {
-		return err
 	}
 	w.Counters.holds.Store(records[0].Timestamp.UnixMilli())
 	had := maps.Clone(w.has) // a partition may go and come back meanwhile

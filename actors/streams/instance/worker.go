@@ -193,7 +193,7 @@ func (w *worker) sort(fetches kgo.Fetches) (err error) {
 
 func input(r *kgo.Record) streams.Input {
 	in := streams.Input{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
-	if clienttime.Overflowed(r.Timestamp) {
+	if clienttime.Check(in.Timestamp) != nil {
 		in.Timestamp = -1
 	}
 	for _, h := range r.Headers {

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -292,9 +291,6 @@ func Poll(a *shell.App, ctx context.Context, c *admin.Client, f *ConsumeFlags, t
 		}
 	}
 	if err := fetchError(fetches); err != nil {
-		return err
-	}
-	if err := clienttime.RestoreFetches(ctx, c.Client, fetches); err != nil {
 		return err
 	}
 	quiet := fetches.NumRecords() == 0

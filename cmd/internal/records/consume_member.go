@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/batches"
-	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -127,9 +126,6 @@ func (m *member) poll(ctx context.Context, c *admin.Client, out *Sink) error {
 		return err
 	}
 	if err := m.heals(c, fetchError(fetches)); err != nil {
-		return err
-	}
-	if err := clienttime.RestoreFetches(ctx, c.Client, fetches); err != nil {
 		return err
 	}
 	printed, err := out.putAll(fetches)

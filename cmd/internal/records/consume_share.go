@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/batches"
-	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -96,9 +95,6 @@ func consumeShare(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []s
 		records, err := taker.Next(ctx, c.Client)
 		if err != nil && ctx.Err() == nil && !healing(err) {
 			return errors.Join(c.Explain(err), out.Print.End())
-		}
-		if err := clienttime.Restore(ctx, c.Client, records); err != nil {
-			return errors.Join(err, out.Print.End())
 		}
 		var printed []*kgo.Record
 		for _, r := range records {

@@ -1,7 +1,6 @@
 package redrive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -135,6 +133,5 @@ func (r *reader) fetch(ctx context.Context, at position, committed bool) (window
 		options.IsolationLevel = kgo.ReadCommitted()
 	}
 	got, next := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)
-	err = clienttime.Restore(ctx, r.client.Client, got.Records)
-	return window{at.offset, max(next, at.offset+1), got.Records}, cmp.Or(got.Err, err)
+	return window{at.offset, max(next, at.offset+1), got.Records}, got.Err
 }
