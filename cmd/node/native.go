@@ -128,6 +128,21 @@ func (r *routes) Leader(tp protocol.TopicPartition) (actors.PID, protocol.Code) 
 
 // Admit implements client.Routes.
 func (r *routes) Admit(tp protocol.TopicPartition, batch []byte, now time.Time) ([]byte, protocol.Fault) {
+	return r.admit(tp, batch, now, record.Unpacking{})
+}
+
+// AdmitFrom is Admit within the limits on decompression that Kafka clients have.
+func (o outside) AdmitFrom(client netip.Addr, m *protocol.Produce, now time.Time) ([]byte, protocol.Fault) {
+	meter := o.bounds.unpacking.BatchMeter(client, o.env.Clock.Mono())
+	batch, fault := o.admit(m.Partition, m.Batch, now, record.Unpacking{Large: o.server.LargeBatches, Meter: meter})
+	if meter.Refused {
+		fault = protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "the decompression rate is at its limit"}
+	}
+	return batch, fault
+}
+
+func (r *routes) admit(tp protocol.TopicPartition, batch []byte, now time.Time, u record.Unpacking,
+) ([]byte, protocol.Fault) {
 	h, code := r.leader(tp)
 	if code != protocol.None {
 		return nil, protocol.Fault{Code: code}
@@ -136,7 +151,7 @@ func (r *routes) Admit(tp protocol.TopicPartition, batch []byte, now time.Time) 
 		return nil, protocol.Fault{Code: protocol.InvalidTopic, Reason: "only coordinators write to " + h.TopicName}
 	}
 	admission := r.server.Admission
-	b, _, fault := admission.Admit(h.TopicName, h.View().Config, batch, now, record.Unpacking{})
+	b, _, fault := admission.Admit(h.TopicName, h.View().Config, batch, now, u)
 	return b, fault
 }
 

@@ -180,14 +180,14 @@ func TestOneBootstrapAddressLeadsToAllBrokersAndAnOutageIsReported(t *testing.T)
 	})
 }
 
-func TestAutoCreationFollowsTheSettingOnBothPortsOfTroupetest(t *testing.T) {
+func TestAutoCreationFollowsTheSettingOnlyOnKafkaListeners(t *testing.T) {
 	for setting, want := range map[string]bool{"true": true, "false": false} {
 		cluster := troupetest.Start(t, troupetest.Set("auto.create.topics.enable", setting))
 		for topic, addresses := range map[string][]string{"a": cluster.Bootstrap(), "b": cluster.Peers()} {
 			created := joined(t, cluster, at(addresses[0], nil, nil)).router(&protocol.CreateTopics{
 				Auto: true, Topics: []protocol.NewTopic{{Name: topic, Partitions: -1, ReplicationFactor: -1}},
 			}).(*protocol.TopicsCreated)
-			if created.Topics[0].Failed() == want {
+			if created.Topics[0].Failed() == (want && topic == "a") {
 				t.Errorf("%s with %s: %+v", topic, setting, created)
 			}
 		}

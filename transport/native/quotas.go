@@ -8,9 +8,9 @@ import (
 	"github.com/troupe-broker/troupe/cluster/incident"
 )
 
-// Applications have the quotas of their principal as a client without a client.id. A link carries the heartbeats of many members beside records, so it is
-// not muted as a connection of Kafka's would be. Instead a batch or a fetch of who has used too much is refused, THROTTLING_QUOTA_EXCEEDED, and that answer
-// waits until there is room again or its time is over: the client comes back then, and meanwhile none of its records is held here.
+// Applications have the quotas of their principal and client ID. A link also carries heartbeats, so it is not muted as
+// a Kafka connection would be. Instead a produce or fetch request over the quota gets THROTTLING_QUOTA_EXCEEDED once
+// the throttle time or its deadline has passed. The client then retries, and the broker holds no records meanwhile.
 
 // holdMax bounds how long such a refusal waits.
 const holdMax = 10 * time.Second

@@ -2,6 +2,7 @@ package native
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -142,6 +143,11 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	}
 }
 
+// meteredRoutes limit the decompression for each client.
+type meteredRoutes interface {
+	AdmitFrom(client netip.Addr, m *protocol.Produce, now time.Time) ([]byte, protocol.Fault)
+}
+
 // admit has a batch looked at beside the actors, as connections do for theirs. A client has one batch of a partition under way, so that none
 // overtakes. What only coordinators may say is refused.
 func (r *router) admit(ctx *actors.Context, m *protocol.Produce, by *caller) {
@@ -161,7 +167,11 @@ func (r *router) admit(ctx *actors.Context, m *protocol.Produce, by *caller) {
 	r.admitting += a.bytes
 	r.looks.Run(ctx, func() any {
 		began := clock.Mono()
-		a.Batch, a.fault = r.routes.Admit(m.Partition, m.Batch, now)
+		if routes, ok := r.routes.(meteredRoutes); ok && by != nil {
+			a.Batch, a.fault = routes.AdmitFrom(by.address, m, now)
+		} else {
+			a.Batch, a.fault = r.routes.Admit(m.Partition, m.Batch, now)
+		}
 		a.took = clock.Mono() - began
 		if !a.fault.Failed() && record.Batch(a.Batch).IsTransactional() != (m.TransactionalID != "") {
 			a.fault = protocol.Fault{Code: protocol.InvalidTxnState, Reason: "a transactional batch requires a transactional id, and other batches must not have one"}

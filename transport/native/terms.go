@@ -17,9 +17,9 @@ import (
 // Listener is what the audit trail calls the port by which applications come.
 const Listener = "peer"
 
-// Terms are what applications in other processes are held to, as Kafka's clients are: rights and quotas. They have one secret, so they are one principal.
+// Terms are the ACLs and quotas of applications in other processes.
 type Terms struct {
-	Principal string      // type:name; peer.client.principal
+	Principal string      // type:name; peer.client.principal, unless a Kafka listener has authenticated the client
 	Policy    *acl.Policy // nil: they may do everything
 	// Image is the one in force. The router's own may be older: ImageChanged waits in its mailbox.
 	Image func() *image.Image
