@@ -60,6 +60,9 @@
 // Who is a member of a group by itself, as the tasks of streams/ensemble are, reads with a Reader and sends Transact with Placed. It is told where its records are (Written)
 // before it names its offsets, so that these can say it.
 //
+// Share makes a member of a share group. A Dispatcher stands between either kind of member and handlers that may fail
+// or work in parallel; its rules are in internal/dispatch.
+//
 // # Non-obvious
 //
 //   - A partition is taken only on the answer to a heartbeat: one under way may say that the partition is given up, and the coordinator may
@@ -73,7 +76,7 @@
 //   - A Transact may be refused before its producer sees it, and the next one not: a consumer lets nobody commit what lies behind a gap.
 //   - The rules (lane, history, crew, isolation, partitioner, sequence) send nothing and wait for nothing, and are tested as such.
 //
-// Not done: regular expressions as subscriptions, compression, commits with metadata. A Reader detects a truncated log
+// Not done: commits with metadata. A Reader detects a truncated log
 // only with Cursor.TrackEpochs: otherwise it skips the records that were written in place of the lost ones.
 //
 // Source: KIP-848, KIP-98, KIP-447, KIP-890; TransactionManager, ConsumerMembershipManager, CompletedFetch, BuiltInPartitioner, RecordAccumulator of Kafka 4.3.

@@ -33,8 +33,8 @@ type HistoryEvent struct {
 // HistoryPoint describes the interval since the previous point.
 type HistoryPoint struct {
 	Time     int64   `json:"time" doc:"Unix seconds"`
-	BytesIn  int64   `json:"bytes_in" doc:"per second, produced on Kafka connections"`
-	BytesOut int64   `json:"bytes_out" doc:"per second, consumed on Kafka connections"`
+	BytesIn  int64   `json:"bytes_in" doc:"per second, produced on client connections"`
+	BytesOut int64   `json:"bytes_out" doc:"per second, consumed on client connections"`
 	Records  float64 `json:"records_in" doc:"per second"`
 	P50      int64   `json:"produce_p50_us,omitempty" doc:"estimate for the slowest node; absent without requests"`
 	P99      int64   `json:"produce_p99_us,omitempty"`

@@ -114,7 +114,8 @@ func TestTypedCompressedRecordsCarryTheirTrace(t *testing.T) {
 		orders := Topic[int64, *order]{Name: "in"}
 		producer := must(f.client.NewProducer(ProducerConfig{Compression: "snappy"}))
 		f.root.Send(producer, &actor.MessageEnvelope{
-			Header: map[string]string{"traceparent": "00-1", "other": "x"}, Message: must(Encode(orders, 7, &order{"tea"})),
+			Header:  map[string]string{"traceparent": "00-1", "other": "x"},
+			Message: must(Encode(orders, 7, &order{"tea"})),
 		})
 		f.root.Send(producer, must(Encode(orders, 7, nil)))
 		var traces journal[map[string]string]

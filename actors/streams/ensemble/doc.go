@@ -33,6 +33,11 @@
 //  2. It finds the ends of the changelogs, and so behind all that earlier owners have committed. Had it asked before, a transaction could commit offsets whose changes it misses.
 //  3. It reads what is committed up to these ends. The markers there may come later than that of the offsets, and an earlier owner may have left a transaction open: both are waited for.
 //
+// # Keyed applications
+//
+// PerformKeyed runs durable actors with the same members, tasks, changelogs and transactions. Its tasks have the next
+// records handled ahead, in parallel by key, and apply the results in the order of their offsets.
+//
 // # What goes wrong
 //
 //   - An unreadable record, or an error or panic in a function of the application, fails its task unless a handler of
