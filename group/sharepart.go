@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/group/delivery"
 	"github.com/troupe-broker/troupe/partition"
@@ -215,7 +216,7 @@ func beginning(v *partition.View, reset config.Reset, now time.Time) (int64, pro
 	case reset.Earliest:
 		return v.LogStartOffset, v.CheckStart()
 	case reset.Ago > 0:
-		return partition.OffsetAt(v, now.Add(-reset.Ago).UnixMilli(), false)
+		return partition.OffsetAt(v, record.Unpacking{}, now.Add(-reset.Ago).UnixMilli(), false)
 	}
 	return latest.Offset, protocol.None
 }

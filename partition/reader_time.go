@@ -35,7 +35,8 @@ func (a *reader) search(ctx *actors.Context, f *finding) {
 	a.looks.Run(ctx, func() any {
 		f.offset, f.code = -1, protocol.NotLeaderOrFollower
 		if h != nil {
-			f.offset, f.code = OffsetAt(h.View(), f.Timestamp, f.Committed)
+			limits, _ := f.Unpacking.(record.Unpacking)
+			f.offset, f.code = OffsetAt(h.View(), limits, f.Timestamp, f.Committed)
 		}
 		return f
 	})
@@ -57,11 +58,11 @@ func (a *reader) searched(ctx *actors.Context, f *finding) {
 
 // OffsetAt returns the offset of a leader's first record at or after a time in milliseconds, or the end of the log if
 // there is none. The code may be Downloading. It reads from disk, so it must not run in an actor's turn.
-func OffsetAt(v *View, timestamp int64, committed bool) (int64, protocol.Code) {
+func OffsetAt(v *View, limits record.Unpacking, timestamp int64, committed bool) (int64, protocol.Code) {
 	if code := v.Check(protocol.NoLeaderEpoch); code != protocol.None {
 		return -1, code
 	}
-	at, code := v.OffsetForTimestamp(record.Unpacking{}, timestamp, committed)
+	at, code := v.OffsetForTimestamp(limits, timestamp, committed)
 	if code == protocol.None && at.Offset < 0 {
 		at, code = v.Latest(committed)
 	}

@@ -41,7 +41,7 @@ func (t *Table) decode(frame []byte, limit int, now time.Duration, owned bool) (
 		return nil, fmt.Errorf("%w %d", ErrUnknownType, id)
 	}
 	body := frame[headerSize:]
-	if err := scan(r.shape, body); err != nil {
+	if err := scan(r.shape, body, t.limits); err != nil {
 		return nil, fmt.Errorf("message %d (%s): %w", id, r.shape.typ.Name(), err)
 	}
 	d := decoder{Decoder: msgpack.GetDecoder(), in: bytes.NewReader(body), now: now}

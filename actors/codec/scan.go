@@ -34,11 +34,13 @@ type scanner struct {
 	b      []byte
 	at     int
 	budget int // bytes of memory the result may still take
+	limits
+	spent int // apart from byte slices
 }
 
 // scan checks that body is exactly one value of shape s.
-func scan(s *shape, body []byte) error {
-	sc := &scanner{b: body, budget: memoryPerByte*len(body) + memoryFree}
+func scan(s *shape, body []byte, l limits) error {
+	sc := &scanner{b: body, limits: l, budget: memoryPerByte*len(body) + memoryFree}
 	if err := sc.spend(s.size); err != nil {
 		return err
 	}
@@ -105,6 +107,10 @@ func expect(ok bool, c byte, s *shape) error {
 }
 
 func (sc *scanner) spend(memory int) error {
+	sc.spent += memory
+	if sc.memoryMax > 0 && sc.spent > sc.memoryMax {
+		return fmt.Errorf("%w: it would decode to more than %d bytes", ErrTooLarge, sc.memoryMax)
+	}
 	if sc.budget -= memory; sc.budget < 0 {
 		return fmt.Errorf("%w: %d bytes would decode to more than %d times as much memory", ErrTooLarge, len(sc.b), memoryPerByte)
 	}
@@ -181,6 +187,9 @@ func (sc *scanner) text(s *shape, c byte) error {
 	if err != nil {
 		return err
 	}
+	if sc.stringMax > 0 && n > sc.stringMax {
+		return fmt.Errorf("%w: a string of %d bytes", ErrTooLarge, n)
+	}
 	return sc.payload(n, n)
 }
 
@@ -195,6 +204,7 @@ func (sc *scanner) bytes(s *shape, c byte) error {
 	if s.kind == kindByteArray && n != s.size {
 		return fmt.Errorf("%w: %d bytes for %s", ErrMalformed, n, s.typ)
 	}
+	sc.spent -= n
 	return sc.payload(n, n)
 }
 

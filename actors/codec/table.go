@@ -18,6 +18,16 @@ type Entry struct {
 type Table struct {
 	byID   map[uint16]*row
 	byType map[reflect.Type]*row
+	limits limits
+}
+
+// limits are those of Limited. The zero value has none.
+type limits struct{ stringMax, memoryMax int }
+
+// Limited returns a table that decodes no message with a longer string, or that takes more memory apart from its byte
+// slices. Both are in bytes.
+func (t *Table) Limited(stringMax, memoryMax int) *Table {
+	return &Table{t.byID, t.byType, limits{stringMax, memoryMax}}
 }
 
 type row struct {
@@ -30,7 +40,7 @@ type row struct {
 // NewTable builds a table. It panics if an id or a type occurs twice, or a type has no encoding: both are known when the program is
 // written.
 func NewTable(entries ...Entry) *Table {
-	t := &Table{map[uint16]*row{}, map[reflect.Type]*row{}}
+	t := &Table{byID: map[uint16]*row{}, byType: map[reflect.Type]*row{}}
 	known := shapes{}
 	for _, e := range entries {
 		r := &row{id: e.ID, typ: reflect.TypeOf(e.Message)}

@@ -10,6 +10,8 @@ type FindOffset struct {
 	Partition TopicPartition
 	Timestamp int64 // milliseconds
 	Committed bool  // read_committed
+	// Unpacking is nil, or the record.Unpacking that limits the search. It is for local senders.
+	Unpacking any `wire:"-"`
 }
 
 // Failed is the response with an error code.

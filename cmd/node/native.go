@@ -141,6 +141,12 @@ func (o outside) AdmitFrom(client netip.Addr, m *protocol.Produce, now time.Time
 	return batch, fault
 }
 
+// UnpackingOf returns those limits for one request of a client.
+func (o outside) UnpackingOf(client netip.Addr) record.Unpacking {
+	meter := o.bounds.unpacking.BatchMeter(client, o.env.Clock.Mono())
+	return record.Unpacking{Large: o.server.LargeBatches, Meter: meter}
+}
+
 func (r *routes) admit(tp protocol.TopicPartition, batch []byte, now time.Time, u record.Unpacking,
 ) ([]byte, protocol.Fault) {
 	h, code := r.leader(tp)

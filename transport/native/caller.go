@@ -18,6 +18,7 @@ type caller struct {
 	listener string
 	clientID string   // empty if the client has named none
 	groups   []string // of the principal, from its token
+	limited  bool     // it came by a Kafka listener: see limits.go
 }
 
 // noAddress is the address of a node that lacks the client's listener. An empty one would stand for peer.listeners.
@@ -26,6 +27,7 @@ const noAddress = "-"
 func newCaller(terms *Terms, m *peer.FromApplication) *caller {
 	c := &caller{Terms: terms, address: m.Address, listener: Listener, clientID: m.ClientID}
 	if login := m.Login; login != nil {
+		c.limited = true
 		own := *terms
 		own.Principal = login.Principal
 		own.Address = func(id protocol.NodeID) string { return cmp.Or(login.Advertised(id), noAddress) }

@@ -7,13 +7,16 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-func (r *router) findOffset(ctx *actors.Context, m *protocol.FindOffset) {
+func (r *router) findOffset(ctx *actors.Context, m *protocol.FindOffset, by *caller) {
 	reader, code := r.routes.Reader(m.Partition, false)
 	if code != protocol.None {
 		fail(ctx, m, protocol.Fault{Code: code})
 		return
 	}
-	ctx.Send(reader, m)
+	if routes, ok := r.routes.(meteredRoutes); ok && by != nil {
+		m.Unpacking = routes.UnpackingOf(by.address)
+	}
+	r.relay(ctx, reader, m, &m.Head, by)
 }
 
 // explainTopic responds for a topic that the client may describe.

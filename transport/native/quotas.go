@@ -61,10 +61,22 @@ func (r *router) fetch(ctx *actors.Context, m *protocol.FetchRecords, by *caller
 
 // fetchRoom returns how many of the wanted bytes the caller's fetch quota allows now.
 func (c *caller) fetchRoom(ctx *actors.Context, wanted int) int {
+	if c != nil && c.limited && c.Traffic != nil {
+		wanted = min(wanted, c.Traffic.FetchMax())
+	}
 	of, bounded := c.limit(protocol.QuotaFetch)
 	if !bounded {
 		return wanted
 	}
 	room, _ := c.Usage.Room(protocol.QuotaFetch, of, ctx.Mono())
 	return int(min(float64(wanted), room))
+}
+
+func (c *caller) overFetchQuota(ctx *actors.Context) bool {
+	of, bounded := c.limit(protocol.QuotaFetch)
+	if !bounded {
+		return false
+	}
+	_, wait := c.Usage.Room(protocol.QuotaFetch, of, ctx.Mono())
+	return wait > 0
 }

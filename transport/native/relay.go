@@ -5,7 +5,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/transport/internal/activity"
 )
 
 // relayWait is how long the router waits for a response. By then the connection has told the client that none comes.
@@ -16,7 +15,8 @@ const relayWait = 10 * time.Minute
 type relayed struct {
 	protocol.Head // as the request came
 	by            *caller
-	connection    *activity.Connection // nil if traffic is not recorded
+	connection    *connection // nil if traffic is not recorded
+	load          *clientLoad // nil unless it counts as a read
 	requestSummary
 }
 
@@ -37,16 +37,33 @@ func (r *router) relay(ctx *actors.Context, to actors.PID, m actors.Command, hea
 	if _, fetch := m.(*protocol.FetchRecords); fetch && request.connection != nil {
 		request.connection.AddFetches(1, ctx.Mono())
 	}
+	if by.limited && isRead(m) {
+		request.load = r.loadOf(ctx.Mono(), by)
+		request.load.reads++
+	}
 	r.relayed[ctx.Request(to, m, relayWait)] = request
+}
+
+func (r *router) endRelay(id uint64) (request relayed, ok bool) {
+	request, ok = r.relayed[id]
+	delete(r.relayed, id)
+	if request.load != nil {
+		request.load.reads--
+	}
+	return request, ok
 }
 
 // respond counts the response to a relayed request, and passes it on.
 func (r *router) respond(ctx *actors.Context, m response) {
-	request, ok := r.relayed[m.CorrelationID()]
+	request, ok := r.endRelay(m.CorrelationID())
 	if !ok {
 		return
 	}
-	delete(r.relayed, m.CorrelationID())
+	// Fetches that have waited together have all passed the quota check, so it is repeated.
+	if fetched, ok := m.(*protocol.RecordsFetched); ok && request.load != nil && request.by.overFetchQuota(ctx) &&
+		fetched.Size() > 0 {
+		m = (&protocol.FetchRecords{Offset: fetched.Offset}).Failed(protocol.ThrottlingQuotaExceeded)
+	}
 	if batches, ok := m.(actors.Sized); ok {
 		request.by.use(ctx, protocol.QuotaFetch, float64(batches.Size()))
 	}

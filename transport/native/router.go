@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/image"
-	"github.com/troupe-broker/troupe/transport/internal/activity"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
@@ -30,7 +29,7 @@ func NewRouter(name string, routes client.Routes, rackAware bool, terms *Terms) 
 		return &router{
 			routes: routes, rackAware: rackAware, terms: terms, image: image.Empty(),
 			followers: map[uint64]following{}, latest: map[string]uint64{}, relayed: map[uint64]relayed{},
-			connections: map[string]*activity.Connection{},
+			connections: map[string]*connection{}, loads: map[clientKey]*clientLoad{},
 		}
 	}}
 }
@@ -57,7 +56,9 @@ type router struct {
 	looks     actors.Offloads
 	relayed   map[uint64]relayed // by the router's own request
 
-	connections map[string]*activity.Connection // by the ID of the connection's actor
+	connections map[string]*connection // by the ID of the connection's actor
+	loads       map[clientKey]*clientLoad
+	forgetAt    time.Duration // of idle loads
 }
 
 type (
@@ -84,7 +85,15 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	if m, ok := msg.(*peer.FromApplication); ok {
 		msg, by = m.Question, newCaller(r.terms, m)
 		r.noteRequest(ctx, msg, by)
+		if by.limited && r.overLimit(ctx, m.Question, by) {
+			return
+		}
+		defer r.charge(ctx, by, ctx.System().Clock().Mono())
 		if r.deny(ctx, msg, by) {
+			return
+		}
+		if reason := invalidRequest(msg); reason != "" && by.limited {
+			fail(ctx, msg, protocol.Fault{Code: protocol.InvalidRequest, Reason: reason})
 			return
 		}
 		by.correct(ctx.Mono(), msg)
@@ -97,7 +106,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	case *protocol.FetchRecords:
 		r.fetch(ctx, m, by)
 	case *protocol.FindOffset:
-		r.findOffset(ctx, m)
+		r.findOffset(ctx, m, by)
 	case *protocol.ExplainTopic:
 		r.explainTopic(ctx, m)
 	case *protocol.HeartbeatShare:
@@ -107,7 +116,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	case response:
 		r.respond(ctx, m)
 	case actors.RequestTimedOut:
-		delete(r.relayed, m.ID)
+		r.endRelay(m.ID)
 	case actors.Terminated:
 		r.noteClosed(m.Who)
 	case held:
@@ -136,6 +145,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 		r.changed(ctx, m)
 	case followDue:
 		if f, ok := r.followers[m.number]; ok {
+			defer r.charge(ctx, f.by, ctx.System().Clock().Mono())
 			r.tell(ctx, m.number, f)
 		}
 	case actors.Refusable:
@@ -146,6 +156,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 // meteredRoutes limit the decompression for each client.
 type meteredRoutes interface {
 	AdmitFrom(client netip.Addr, m *protocol.Produce, now time.Time) ([]byte, protocol.Fault)
+	UnpackingOf(client netip.Addr) record.Unpacking
 }
 
 // admit has a batch looked at beside the actors, as connections do for theirs. A client has one batch of a partition under way, so that none
@@ -187,6 +198,9 @@ func (r *router) produce(ctx *actors.Context, a *admitted) {
 	if !a.fault.Failed() {
 		var leader actors.PID
 		if leader, a.fault.Code = r.routes.Leader(a.Partition); a.fault.Code == protocol.None {
+			if c := r.connections[a.ReplyTo.ID()]; c != nil && a.by != nil {
+				a.Churning = a.by.Traffic.Churning(a.by.requester().Client, &c.producer, a.Batch)
+			}
 			r.relay(ctx, leader, a.Produce, &a.Head, a.by)
 			return
 		}

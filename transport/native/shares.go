@@ -52,6 +52,10 @@ func (r *router) shareFetch(ctx *actors.Context, m *protocol.ShareFetch, by *cal
 		fail(ctx, m, fault)
 		return
 	}
+	if c := r.connections[m.ReplyTo.ID()]; c != nil && !c.admitShareSession(m) {
+		fail(ctx, m, protocol.Fault{Code: protocol.ShareSessionLimitReached, Reason: "too many queues on one client"})
+		return
+	}
 	if m.MaxRecords > 0 && by.hold(ctx, protocol.QuotaFetch, m, m.Deadline) {
 		return
 	}

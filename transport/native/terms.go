@@ -60,6 +60,9 @@ func (c *caller) correct(now time.Duration, msg any) {
 	switch m := msg.(type) {
 	case *protocol.Produce:
 		m.Acks = cmp.Or(m.Acks, 1) // a link holds the memory of a question until it is answered
+		m.AppendAt, m.Deadline = nil, min(m.Deadline, now+relayWait)
+	case *protocol.CreateTopics:
+		m.Timeout = min(m.Timeout, relayWait)
 	case *protocol.FetchRecords:
 		m.Deadline = min(m.Deadline, now+parkedMax)
 	case *protocol.FollowRoutes:
@@ -80,6 +83,8 @@ func (c *caller) correct(now time.Duration, msg any) {
 		for i, row := range m.Offsets {
 			if t, ok := img.Topic(row.Topic); !ok || row.Partition < 0 || row.Partition >= t.NumPartitions() {
 				m.Offsets[i].Code = protocol.UnknownTopicOrPartition
+			} else if c.limited && row.TopicID != t.ID { // the ACL goes by the name, and fencing by the ID
+				m.Offsets[i].Code = protocol.UnknownTopicID
 			}
 		}
 	}

@@ -14,6 +14,13 @@ import (
 
 // This file records the traffic of applications in Terms.Traffic.
 
+// connection is what the router knows about one connection of an application.
+type connection struct {
+	*activity.Connection
+	shareSessions map[[2]string]bool // by group and member
+	producer      *int64             // the last one that it has started
+}
+
 // requestSummary is what the router keeps of a request, which belongs to another actor once it is passed on.
 type requestSummary struct {
 	api            string
@@ -35,7 +42,7 @@ func (r *router) noteRequest(ctx *actors.Context, request any, by *caller) {
 	who := by.requester()
 	c := r.connections[m.Sender().ID()]
 	if c == nil {
-		c = by.Traffic.Open(ctx.Mono())
+		c = &connection{Connection: by.Traffic.Open(ctx.Mono()), shareSessions: map[[2]string]bool{}}
 		r.connections[m.Sender().ID()] = c
 		ctx.Watch(m.Sender())
 	}
@@ -49,7 +56,7 @@ func (r *router) noteRequest(ctx *actors.Context, request any, by *caller) {
 func (r *router) noteClosed(connection actors.PID) {
 	if c := r.connections[connection.ID()]; c != nil {
 		delete(r.connections, connection.ID())
-		r.terms.Traffic.Close(c)
+		r.terms.Traffic.Close(c.Connection)
 	}
 }
 

@@ -76,6 +76,9 @@ func BeginsPreface(b []byte) bool { return bytes.HasPrefix(b, []byte(preface[:4]
 // The message IDs of the native client in protocol.Table, inclusive.
 const clientIDFirst, clientIDLast = 192, 223
 
+// requestMemoryMax bounds what a request decodes to apart from its record batch, in bytes.
+const requestMemoryMax = 16 << 20
+
 // clientRequests is the table of what native clients send. Any other message is skipped without being decoded.
 func clientRequests() *codec.Table {
 	return codec.NewTable(slices.DeleteFunc(protocol.Table().Entries(), func(e codec.Entry) bool {
@@ -88,7 +91,7 @@ func clientRequests() *codec.Table {
 			return e.ID < clientIDFirst || e.ID > clientIDLast
 		}
 		return true
-	})...)
+	})...).Limited(protocol.StringMax, requestMemoryMax)
 }
 
 // beginSwitched prepares the greeting of a switched connection.

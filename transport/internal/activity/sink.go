@@ -2,6 +2,7 @@ package activity
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // Sink is where a broker records the traffic of native clients, together with that of Kafka clients. It is safe for
@@ -15,4 +16,8 @@ type Sink struct {
 	Notable func(protocol.Code) bool
 	// GroupMax is the longest group ID whose commits are recorded.
 	GroupMax int
+	// Churning counts a new producer of a client, and returns protocol.Produce.Churning. last is the connection's.
+	Churning func(client string, last **int64, batch record.Batch) bool
+	// FetchMax returns fetch.max.bytes.
+	FetchMax func() int
 }

@@ -337,7 +337,7 @@ func (p *produce) send(j int) {
 		Deadline:    p.deadline,
 		Batch:       batch,
 		Behind:      part.behind,
-		Churning:    part.after == noAfter && c.churning(batch),
+		Churning:    part.after == noAfter && c.Conn.churning(c.Client, &c.Conn.started, batch),
 	}}
 	m := &q.msg
 	if part.after != noAfter {

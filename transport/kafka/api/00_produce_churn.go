@@ -52,15 +52,16 @@ func (c *churn) at(now time.Duration) *churnWindows {
 	return c.windows.Load()
 }
 
-// churning counts the first batch of a new producer, and reports whether it is one of many of its client.
-func (c *Call) churning(b record.Batch) bool {
+// churning counts the first batch of a new producer, and reports whether it is one of many of its client. last is the
+// producer that the connection has started before.
+func (s *Server) churning(client string, last **int64, b record.Batch) bool {
 	if b.ProducerID() < 0 || b.BaseSequence() != 0 {
 		return false
 	}
-	w, user := c.Conn.churn.at(c.Conn.Clock.Mono()), capacity.OfClient(c.Client)
+	w, user := s.churn.at(s.Clock.Mono()), capacity.OfClient(client)
 	// A producer begins at 0 in each of its partitions, and may do so in each transaction.
-	if c.Conn.started == nil || *c.Conn.started != b.ProducerID() {
-		c.Conn.started = new(b.ProducerID())
+	if *last == nil || **last != b.ProducerID() {
+		*last = new(b.ProducerID())
 		w.current.Add(user, 1)
 	}
 	return w.current.Of(user)+w.previous.Of(user) > churnFree
