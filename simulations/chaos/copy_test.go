@@ -23,6 +23,13 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, RunCopier(context.Background(), strings.Split(addrs, ",")...))
 		os.Exit(1)
 	}
+	if args := strings.Fields(os.Getenv(accountsEnv)); len(args) > 0 {
+		if err := runAccounts(args[0], args[1:]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	os.Exit(m.Run())
 }
 
