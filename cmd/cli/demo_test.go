@@ -28,6 +28,10 @@ type demoRun struct {
 		PID, Leaders int
 		State        string
 	}
+	Application struct {
+		PID, Restarts, Sent, Counted, Lost, Repeated int
+		State, Failure                               string
+	}
 	Verifier  struct{ Acknowledged, Pending, Lost int }
 	SourcePID int `json:"source_pid"`
 
@@ -78,7 +82,7 @@ func (d *demoRun) await(what string, done func() bool) {
 		if d.cmd.ProcessState == nil {
 			d.request("GET", "", http.StatusOK, nil)
 		}
-		return testkit.Expect(done(), "no %s: %+v %+v", what, d.Nodes, d.Verifier)
+		return testkit.Expect(done(), "no %s: %+v %+v %+v", what, d.Nodes, d.Verifier, d.Application)
 	})
 }
 
@@ -91,6 +95,17 @@ func (d *demoRun) awaitVerified() {
 	}
 }
 
+// awaitCounted waits until the actors have caught up, after a number of restarts.
+func (d *demoRun) awaitCounted(restarts int) {
+	d.t.Helper()
+	a, before := &d.Application, d.Application.Sent
+	d.await("new totals", func() bool { return a.Restarts == restarts && a.State == "running" && a.Counted > before })
+	d.await("count of all trips", func() bool { return a.Counted == a.Sent })
+	if a.Lost != 0 || a.Repeated != 0 {
+		d.t.Fatalf("lost or repeated updates: %+v", a)
+	}
+}
+
 func (d *demoRun) topic(name string) demoRun {
 	api := demoRun{t: d.t, url: strings.TrimSuffix(d.url, "/demo")}
 	api.request("GET", "/topics/"+name, http.StatusOK, nil)
@@ -99,6 +114,7 @@ func (d *demoRun) topic(name string) demoRun {
 
 // end sends a signal and checks that no process and no file remains.
 func (d *demoRun) end(s syscall.Signal) {
+	d.await("actor application", func() bool { return d.Application.PID != 0 })
 	_ = d.cmd.Process.Signal(s)
 	if err := d.cmd.Wait(); err != nil && s != syscall.SIGKILL {
 		d.t.Errorf("%v: %v\n%s", s, err, d.cmd.Stderr)
@@ -107,6 +123,7 @@ func (d *demoRun) end(s syscall.Signal) {
 		d.await("end of the nodes", func() bool { return processEnded(n.PID) })
 	}
 	d.await("end of the source cluster", func() bool { return processEnded(d.SourcePID) })
+	d.await("end of the actor application", func() bool { return processEnded(d.Application.PID) })
 	if left, err := os.ReadDir(d.dir); len(left) > 0 || err != nil {
 		d.t.Errorf("%v: left %v (%v)", s, left, err)
 	}
@@ -134,9 +151,25 @@ func TestDemoLosesNoRecordWhenANodeIsKilled(t *testing.T) {
 	d.request("POST", "/nodes/1/restart", http.StatusOK, nil)
 	d.await("recovery", func() bool { return d.Nodes[0].State == "running" })
 	d.awaitVerified()
+	d.awaitCounted(0)
 	d.await("records in the object store", func() bool { return d.topic("page-views").RemoteBytes > 0 })
 	d.await("rows in the table", func() bool { return d.topic("orders").Iceberg.Rows > 0 })
 	d.end(syscall.SIGINT)
+}
+
+func TestDemoActorsCountEachTripOnceWhenTheirProcessIsKilled(t *testing.T) {
+	d := startDemo(t)
+	defer d.end(syscall.SIGINT)
+	d.awaitCounted(0)
+	d.request("POST", "/application/kill", http.StatusForbidden, http.Header{"Origin": {"http://other.example"}})
+	d.request("POST", "/application/kill?dry_run=true", http.StatusOK, nil)
+	d.request("POST", "/application/kill", http.StatusOK, nil)
+	d.request("POST", "/application/kill", http.StatusConflict, nil)
+	d.awaitCounted(1)
+	if err := syscall.Kill(d.Application.PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	d.awaitCounted(2)
 }
 
 func TestDemoPrintsAddressesThatWork(t *testing.T) {

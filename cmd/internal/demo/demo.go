@@ -1,5 +1,6 @@
 // Package demo is `troupe demo`: a disposable cluster with sample applications. The nodes are child processes, so that
 // they can be killed. The parent runs the clients, the verifier and the console, which therefore survive any node.
+// Another child process runs durable actors.
 package demo
 
 import (
@@ -26,6 +27,7 @@ const startTimeout = time.Minute
 type options struct {
 	port, consolePort uint16
 	node              string
+	actors            []string
 }
 
 // Command returns `troupe demo`.
@@ -46,10 +48,14 @@ func Command(a *shell.App) *cobra.Command {
 	f.Uint16Var(&o.consolePort, "console-port", 0, "`PORT` of the console; 0 is 9680, or any if that is in use")
 	f.StringVar(&o.node, "node", "", "run as the node with this data `DIR`")
 	_ = f.MarkHidden("node")
+	f.StringSliceVar(&o.actors, "actors", nil, "run as the actor application of these `BROKERS`")
+	_ = f.MarkHidden("actors")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case o.node != "":
 			return runNode(cmd.Context(), a, o.node)
+		case len(o.actors) > 0:
+			return runTrucks(cmd.Context(), a.In, o.actors)
 		case o.port == 0:
 			return problem.Usage("--port 19092", "--port must not be 0")
 		case f.Changed("brokers"):
@@ -118,13 +124,18 @@ func runApplications(ctx context.Context, a *shell.App, tasks *errgroup.Group, c
 	if a.Verbose {
 		log = slog.New(a.Handler())
 	}
-	url, stop, err := serveConsole(port, c, p)
+	app := &application{}
+	url, stop, err := serveConsole(port, c, p, app)
 	if err != nil {
 		return err
 	}
 	defer stop()
 	tasks.Go(func() error { return p.produce(ctx, c.ports) })
 	tasks.Go(func() error { return p.consume(ctx, c.ports) })
+	trips := feed{clientID: "trip-recorder", topic: tripsTopic, rate: trucks, steady: true, event: app.nextTrip}
+	tasks.Go(func() error { return trips.run(ctx, c) })
+	tasks.Go(func() error { return app.supervise(ctx, c) })
+	tasks.Go(func() error { return app.verify(ctx, c.ports) })
 	for _, f := range feeds {
 		tasks.Go(func() error { return f.run(ctx, c) })
 	}
@@ -156,12 +167,12 @@ func banner(a *shell.App, c *cluster, console string, took time.Duration) {
 	a.Say("troupe %s demo, %d nodes, data in %s, ready in %d ms", shell.Version, nodeCount, c.dir, took.Milliseconds())
 	a.Say("  Console  %s", console)
 	a.Say("  Kafka    %s", strings.Join(brokers, ","))
-	a.Say("  Native   %s", c.ports.peers()[0])
+	a.Say("  Native   %s", brokers[0])
 	a.Say("  Schemas  %s", strings.Join(c.ports.registries(), ","))
 	if withConnect {
 		a.Say("  Connect  %s, with the user in %s", c.ports.workers("")[0], workerUsersPath(c.dir))
 	}
-	a.Say("Try:   open the console and kill a node")
+	a.Say("Try:   open the console and kill a node or the actor application")
 	a.Say("       %s consume %s -b %s", self, alertsTopic, brokers[0])
 	a.Say("       %s group describe log-archiver -b %s", self, brokers[0])
 	a.Say("       %s schema list --registry %s", self, registry)

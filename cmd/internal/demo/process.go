@@ -38,7 +38,9 @@ log.retention.check.interval.ms=30000
 const clusterSettings = `default.replication.factor=3
 min.insync.replicas=2
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users=User:ANONYMOUS;User:applications
+super.users=User:ANONYMOUS
+group.streams.min.session.timeout.ms=6000
+group.streams.min.heartbeat.interval.ms=1000
 schema.registry.allow.anonymous=true
 remote.storage.upload.interval.ms=5000
 remote.storage.cache.bytes=16777216
@@ -77,11 +79,16 @@ remote.storage.url=%s
 
 // startNode starts this binary as a node. The end of ctx kills it with SIGKILL.
 func startNode(ctx context.Context, path string, settings []byte) (*exec.Cmd, error) {
-	self, err := os.Executable()
-	if err != nil {
+	if err := os.WriteFile(path+".properties", settings, 0o600); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(path+".properties", settings, 0o600); err != nil {
+	return startChild(ctx, path, "--node", path)
+}
+
+// startChild runs `troupe demo` with a hidden flag, and logs to path.log.
+func startChild(ctx context.Context, path, flag, value string) (*exec.Cmd, error) {
+	self, err := os.Executable()
+	if err != nil {
 		return nil, err
 	}
 	log, err := os.Create(path + ".log")
@@ -89,7 +96,7 @@ func startNode(ctx context.Context, path string, settings []byte) (*exec.Cmd, er
 		return nil, err
 	}
 	defer func() { _ = log.Close() }()
-	cmd := exec.CommandContext(ctx, self, "demo", "--node", path)
+	cmd := exec.CommandContext(ctx, self, "demo", flag, value)
 	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the terminal's signals go to the parent alone
 	if _, err := cmd.StdinPipe(); err != nil {            // open until Wait returns or this process ends
@@ -112,12 +119,8 @@ func runNode(ctx context.Context, a *shell.App, path string) error {
 	if _, err := os.Stat(path + ".properties"); err != nil || !strings.HasPrefix(filepath.Base(dir), dirPrefix) {
 		return problem.Usage("troupe demo", "--node is for the demo's own child processes")
 	}
-	ctx, stop := context.WithCancelCause(ctx)
+	ctx, stop := untilEOF(ctx, a.In)
 	defer stop(nil)
-	go func() {
-		_, _ = io.Copy(io.Discard, a.In)
-		stop(io.EOF)
-	}()
 	os.Clearenv() // start would take settings from KAFKA_*, TROUPE_*, CLUSTER_ID and others
 	start := server.Start(a)
 	start.SilenceErrors, start.SilenceUsage = true, true
@@ -127,4 +130,14 @@ func runNode(ctx context.Context, a *shell.App, path string) error {
 		return os.RemoveAll(dir)
 	}
 	return err
+}
+
+// untilEOF returns a context that ends with the cause io.EOF when input ends.
+func untilEOF(ctx context.Context, input io.Reader) (context.Context, context.CancelCauseFunc) {
+	ctx, stop := context.WithCancelCause(ctx)
+	go func() {
+		_, _ = io.Copy(io.Discard, input)
+		stop(io.EOF)
+	}()
+	return ctx, stop
 }

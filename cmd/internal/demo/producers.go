@@ -29,6 +29,8 @@ const (
 	revenueTopic   = "revenue"
 	deadTopic      = "dead-letters"
 	signupsTopic   = "signups"
+	tripsTopic     = "truck-trips"
+	totalsTopic    = "truck-totals"
 
 	partitions = 3
 	tick       = 500 * time.Millisecond // between a producer's batches; the CPU cost is per batch
@@ -69,9 +71,9 @@ func createTopics(ctx context.Context, client *kgo.Client) error {
 			"iceberg.snapshot.retention.ms": new("300000"),
 		}
 	}
-	if err := cmp.Or(create(1, table, ordersTopic), create(1, nil, revenueTopic, deadTopic, signupsTopic),
+	if err := cmp.Or(create(1, table, ordersTopic), create(1, nil, revenueTopic, deadTopic, signupsTopic, totalsTopic),
 		create(partitions, nil, countsTopic, logsTopic, alertsTopic, metricsTopic, positionsTopic, probesTopic,
-			paymentsTopic)); err != nil {
+			paymentsTopic, tripsTopic)); err != nil {
 		return err
 	}
 	// Short segments and a short local retention move the local start within the demo's first minute.

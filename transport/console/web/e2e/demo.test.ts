@@ -50,6 +50,13 @@ test("the demo's button kills a node, and no record is lost", async ({ page, ope
   const acknowledged = await stat("Acknowledged");
   await eventually(async () => (await stat("Read back")) > acknowledged);
   assert.deepEqual([await stat("Kills"), await stat("Lost")], [1, 0]);
+  await see(/PID \d+/);
+  await button("Kill actors").click();
+  await button("Send SIGKILL").click();
+  await eventually(async () => (await stat("Restarts")) === 1);
+  const sent = await stat("Trips sent");
+  await eventually(async () => (await stat("Counted")) > sent);
+  assert.deepEqual([await stat("Lost updates"), await stat("Repeated")], [0, 0]);
   await check("demo");
 
   await open(`http://127.0.0.1:${port}/groups`);

@@ -19,9 +19,20 @@ import "./demo.css";
 
 type Node = { id: number; pid: number; state: keyof typeof tones; leaders: number };
 type Verifier = { acknowledged: number; read_back: number; lost: number; slowest_ms: number };
-type Demo = { nodes: Node[]; kills: number; downtime_ms: number; verifier: Verifier };
+type Application = {
+  pid: number;
+  state: keyof typeof tones;
+  failure?: string;
+  restarts: number;
+  sent: number;
+  counted: number;
+  lost: number;
+  repeated: number;
+};
+type Demo = { nodes: Node[]; kills: number; downtime_ms: number; verifier: Verifier; application: Application };
 
 const tones = { running: "ok", starting: "warn", down: "bad" } as const;
+const faults = (n: number) => <span class={n ? "bad" : "ok"}>{count(n)}</span>;
 
 /** Renders nothing outside the demo. */
 export function DemoPanel() {
@@ -42,7 +53,7 @@ export function DemoPanel() {
               items={{
                 Acknowledged: count(demo.verifier.acknowledged),
                 "Read back": count(demo.verifier.read_back),
-                Lost: <span class={demo.verifier.lost ? "bad" : "ok"}>{count(demo.verifier.lost)}</span>,
+                Lost: faults(demo.verifier.lost),
                 "Slowest write": duration(demo.verifier.slowest_ms),
                 Kills: count(demo.kills),
               }}
@@ -53,6 +64,7 @@ export function DemoPanel() {
               <NodeControl key={node.id} node={node} demo={demo} />
             ))}
           </ul>
+          <ApplicationControl app={demo.application} />
         </section>
       )}
     </Loaded>
@@ -103,5 +115,61 @@ function NodeControl({ node, demo }: { node: Node; demo: Demo }) {
         />
       )}
     </li>
+  );
+}
+
+const applicationNarration = {
+  running: "One durable actor per truck counts its trips, in a process that you can kill too.",
+  down: "The actors' process is down. Their trips wait in the topic.",
+  starting: "A new process waits for its partitions, then restores the actors' state.",
+};
+
+function ApplicationControl({ app }: { app: Application }) {
+  const [planning, setPlanning] = useState(false);
+  const down = app.state === "down";
+  return (
+    <>
+      <div>
+        <p class="muted" aria-live="polite">
+          {applicationNarration[app.state]}
+        </p>
+        <Stats
+          items={{
+            "Trips sent": count(app.sent),
+            Counted: count(app.counted),
+            "Lost updates": faults(app.lost),
+            Repeated: faults(app.repeated),
+            Restarts: count(app.restarts),
+          }}
+        />
+        {app.failure && <p class="notice bad">{app.failure}</p>}
+      </div>
+      <ul>
+        <li>
+          <strong>Actors</strong>
+          <span>
+            <Badge tone={tones[app.state]}>{app.state}</Badge>
+          </span>
+          <span class="muted">{!down && app.pid > 0 && `PID ${app.pid}`}</span>
+          <button type="button" class="small danger" disabled={down} onClick={() => setPlanning(true)}>
+            Kill actors
+          </button>
+          {planning && (
+            <PlanDialog<Application>
+              title="Kill the actor application"
+              submit="Send SIGKILL"
+              onClose={() => setPlanning(false)}
+              run={(dryRun) => api("POST", `/demo/application/kill?dry_run=${dryRun}`)}
+              plan={({ pid }) => (
+                <p>
+                  The process ends at once, as with <code>kill -9 {pid}</code>. The demo restarts it, and the actors
+                  resume from their committed state within about 15 s.
+                </p>
+              )}
+            />
+          )}
+        </li>
+      </ul>
+    </>
   );
 }
