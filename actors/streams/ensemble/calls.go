@@ -16,9 +16,9 @@ type Call struct {
 	Result
 
 	status    callStatus
-	next      *Call // of the same key, in the present plan
-	failures  int   // that count towards the limit of deliveries
-	retryAt   time.Duration
+	next      *Call           // of the same key, in the present plan
+	failures  int             // that count towards the limit of deliveries
+	retryAt   time.Duration   // 0 until the run in which it failed has ended
 	forward   *streams.Output // its result, if the key belongs to another partition
 	oversized bool            // its full dead letter was rejected
 }
@@ -50,7 +50,7 @@ func (c *Call) Finish(r Result) *Call {
 	return c.next
 }
 
-func (c *Call) judge(now time.Duration, policy client.RetryPolicy) {
+func (c *Call) judge(policy client.RetryPolicy) {
 	if c.Failure.Cause == nil {
 		c.status = succeeded
 		return
@@ -58,7 +58,7 @@ func (c *Call) judge(now time.Duration, policy client.RetryPolicy) {
 	if c.Failure.Blame >= client.BlameFailed {
 		c.failures++
 	}
-	c.status, c.retryAt = failing, now+policy.Delay(c.Deliveries)
+	c.status, c.retryAt = failing, 0
 	if policy.Exhausted(c.Failure.Blame, c.failures) {
 		c.status = exhausted
 	}
@@ -150,8 +150,13 @@ func (w *calls) take() *Call {
 	return w.taken
 }
 
-// retryAt returns the time before which nothing can be done.
-func (w *calls) retryAt() time.Duration {
+// schedule starts the backoff of new failures, and returns the time before which nothing can be done.
+func (w *calls) schedule(now time.Duration, policy client.RetryPolicy) time.Duration {
+	for _, c := range w.waiting {
+		if c.status == failing && c.retryAt == 0 {
+			c.retryAt = now + policy.Delay(c.Deliveries)
+		}
+	}
 	if len(w.waiting) > 0 && w.waiting[0].status == failing {
 		return w.waiting[0].retryAt
 	}

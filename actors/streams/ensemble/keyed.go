@@ -60,7 +60,7 @@ func (t *task) processKeyed(r *run) {
 	}
 	for _, c := range t.calls.waiting {
 		if c.status == handled {
-			t.judge(r.mono, c)
+			t.judge(c)
 		}
 	}
 	for !t.full() {
@@ -70,7 +70,6 @@ func (t *task) processKeyed(r *run) {
 		}
 		t.applyCall(r, c, stored(c.Input.Key))
 	}
-	t.rest = t.calls.retryAt()
 }
 
 // route settles a call whose record is not for an actor of this task. Producers disagree about the partition of a key,
@@ -86,11 +85,11 @@ func (t *task) route(c *Call) {
 }
 
 // judge decides what follows from the result of a call.
-func (t *task) judge(now time.Duration, c *Call) {
-	c.judge(now, t.keyed.Retry)
+func (t *task) judge(c *Call) {
+	c.judge(t.keyed.Retry)
 	if c.status == failing {
 		failure := c.failure()
-		failure.RetryIn = c.retryAt - now
+		failure.RetryIn = t.keyed.Retry.Delay(c.Deliveries)
 		t.keyed.OnFailure(failure)
 	}
 }
@@ -133,8 +132,9 @@ func (t *task) keyedRejected(now time.Duration, f protocol.Fault, steps int, las
 	default:
 		cause := fmt.Errorf("the broker rejected the actor's state or output: %w", client.ErrorOf(f))
 		last.Finish(Result{Failure: client.Outcome{Blame: client.BlameFailed, Cause: cause}})
-		t.judge(now, last)
+		t.judge(last)
 	}
 	t.calls.waiting = []*Call{last}
+	t.rest = t.calls.schedule(now, t.keyed.Retry)
 	return true
 }

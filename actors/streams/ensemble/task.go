@@ -104,6 +104,9 @@ func (t *task) Receive(ctx *actors.Context, msg any) {
 	case runEnded:
 		deferred := t.deferred
 		t.running, t.deferred = nil, nil
+		if t.keyed != nil {
+			t.rest = t.calls.schedule(ctx.Mono(), t.keyed.Retry)
+		}
 		t.check(ctx, m.err)
 		for _, msg := range deferred {
 			t.handle(ctx, msg)
