@@ -32,9 +32,15 @@ func (c *consumer) progressed(ctx *actors.Context, m dispatch.Progress) {
 	if o == nil || o.lease != m.Number {
 		return
 	}
+	if m.Release || len(o.out) == 0 || o.exact && m.Next < o.committed {
+		m.Ahead = dispatch.Amount{} // see endRefund
+	}
 	c.setAccount(o, m.Separate, m.Ahead)
 	c.acknowledged(ctx, &protocol.Acknowledge{Lease: m.Lease, Next: m.Next, Release: m.Release})
 }
+
+// endRefund precedes a return of credit that the Dispatcher does not know of yet, and that may cover refunded records.
+func (c *consumer) endRefund(o *owned) { c.setAccount(o, o.own != nil, dispatch.Amount{}) }
 
 // setAccount charges the unacknowledged records of a lease, less the refund, to its own or to the shared credit.
 func (c *consumer) setAccount(o *owned, separate bool, refund dispatch.Amount) {

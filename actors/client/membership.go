@@ -262,6 +262,7 @@ func (c *consumer) revoke(ctx *actors.Context, o *owned) {
 // expire waits no longer for an actor's acknowledgements.
 func (c *consumer) expire(ctx *actors.Context, o *owned) {
 	if o.phase == revoking {
+		c.endRefund(o)
 		o.drop(c.creditOf(o))
 		c.settle(ctx, o)
 		c.pump(ctx, o.by)

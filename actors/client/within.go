@@ -127,6 +127,9 @@ func (c *consumer) decided(ctx *actors.Context, m *decided) {
 		switch {
 		case o == nil || o.lease != d.Number:
 		case m.committed:
+			if d.Next > o.acked {
+				c.endRefund(o)
+			}
 			o.kept(max(o.acked, min(d.Next, o.delivered)))
 			c.acknowledged(ctx, &protocol.Acknowledge{Lease: d.Lease, Next: d.Next})
 		default:
