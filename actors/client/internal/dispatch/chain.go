@@ -92,7 +92,7 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 		m.sleep(c, h.retryAt)
 	case h.exhausted:
 		m.giveUp(j, h)
-	case h.deliveries > 0 && s.grant.releases():
+	case h.deliveries > 0 && s.grant.releases(h.failedAlone):
 		m.finish(j, protocol.AckRelease)
 	case now < allowed:
 		m.sleep(c, allowed)

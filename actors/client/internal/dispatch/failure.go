@@ -67,6 +67,7 @@ type history struct {
 	retryAt      time.Duration
 	cause        error
 	isolated     bool // it is delivered alone
+	failedAlone  bool // in its latest delivery, and through its own fault
 	exhausted    bool // it is to be dead-lettered
 	letterTries  int
 	acknowledged bool // by a slow handler, after the lease had ended
@@ -152,7 +153,8 @@ func (m *Machine) record(now time.Duration, j *job, o Outcome, alone bool) {
 			h.failures++
 			h.isolated = true
 		}
-		exhausted = alone && (m.config.Exhausted(o.Blame, h.failures) || s.grant.exhausted(o.Blame))
+		h.failedAlone = alone && o.Blame >= Failed
+		exhausted = h.failedAlone && (m.config.Exhausted(o.Blame, h.failures) || s.grant.exhausted(o.Blame))
 		if exhausted || o.Blame == Rejected && len(j.records) > 1 {
 			delay = 0
 		}

@@ -2,7 +2,7 @@ package dispatch
 
 import "github.com/troupe-broker/troupe/actors/protocol"
 
-// spareDeliveries is how many deliveries of a record are left for restarts, in a share group that would discard it.
+// spareDeliveries is how many deliveries of a record are left for restarts, before a share group gives it up.
 const spareDeliveries = 2
 
 // Settlement tells a share group the outcome of the offsets from First to Last, inclusive.
@@ -12,9 +12,10 @@ type Settlement struct {
 	Type        protocol.AckType
 }
 
-// releases reports whether a failed record goes back to the share group. Otherwise the member keeps and retries it.
-func (g *Grant) releases() bool {
-	return g != nil && (g.DeadLetters || g.Deliveries+spareDeliveries < g.DeliveryLimit)
+// releases reports whether a record goes back to the share group. Otherwise the member keeps and retries it. Only one
+// that has just failed alone may use up its deliveries, and only if it is then dead-lettered.
+func (g *Grant) releases(failedAlone bool) bool {
+	return g != nil && (g.DeadLetters && failedAlone || g.Deliveries+spareDeliveries < g.DeliveryLimit)
 }
 
 // exhausted reports whether the share group is to dead-letter a record that has failed alone.
@@ -31,7 +32,7 @@ func (s *source) earlierDeliveries() int {
 
 // reportAcquisition gives back what a hung handler would hold up, and closes an acquisition that is settled.
 func (m *Machine) reportAcquisition(s *source) {
-	for j := s.first; j != nil && m.Standby(); {
+	for j := s.first; j != nil && m.Standby() && s.grant.releases(false); {
 		next := j.next
 		if j.state == waiting {
 			m.finish(j, protocol.AckRelease)

@@ -88,7 +88,9 @@ func (m *Machine) cut(s *source, records []protocol.Record, next int64) {
 	s.end = next
 	for len(records) > 0 {
 		n := min(len(records), m.config.BatchRecords)
-		if m.config.Mode.Keyed() {
+		if s.earlierDeliveries() > 0 { // its history ended with its last acquisition
+			n = 1
+		} else if m.config.Mode.Keyed() {
 			n = sameKey(records[:n])
 		}
 		j := &job{source: s, records: records[:n:n], end: next, chain: m.chainOf(s, records[0].Key)}
