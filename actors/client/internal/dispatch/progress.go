@@ -60,6 +60,9 @@ func (m *Machine) report(s *source) {
 // next owner would otherwise repeat all that other keys have finished behind them.
 func (m *Machine) stop(s *source) {
 	s.stopAt = min(s.stopAt, s.deliveredTo)
+	if s.grant != nil { // a share group repeats nothing, and a stopped acquisition would block the others
+		s.stopAt = 0
+	}
 	m.touch(s)
 }
 
