@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"container/heap"
+	"errors"
 	"slices"
 	"time"
 
@@ -96,6 +97,8 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 		m.finish(j, protocol.AckRelease)
 	case now < allowed:
 		m.sleep(c, allowed)
+	case m.config.Mode == Router && m.running > 0 && errors.Is(h.cause, ErrAckTimeout):
+		m.awaitIdle(c)
 	default:
 		c.probing = c.probing && count > 1
 		m.deliver(now, j, count)
@@ -126,6 +129,12 @@ func (m *Machine) held(now time.Duration, c *chain) bool {
 	}
 	c.probing = false
 	return false
+}
+
+// awaitIdle gives a chain the next delivery, once none is running. Only then is a timeout the fault of its records.
+func (m *Machine) awaitIdle(c *chain) {
+	m.pace.limit, c.ready = 1, true
+	m.ready = slices.Insert(m.ready, 0, c)
 }
 
 // wake makes Poll visit a chain.

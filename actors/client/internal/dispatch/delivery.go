@@ -25,6 +25,7 @@ type Delivery struct {
 	element                      *list.Element // in Machine.deliveries
 	sentAt, returnedAt, deadline time.Duration
 	running, hung, suspect       bool
+	queued                       bool // others were running when it was sent
 	progressing                  bool // the handler has called InProgress
 	refused                      bool // the handler has called Nack, so a deferred Ack must not count
 }
@@ -45,7 +46,7 @@ func (m *Machine) deliver(now time.Duration, j *job, count int) {
 	m.sequence++
 	d := &Delivery{
 		Topic: s.topic, Partition: s.id.Partition, Records: j.records, Count: count, Sequence: m.sequence,
-		job: j, sentAt: now, deadline: later(now, m.config.AckTimeout), running: true,
+		job: j, sentAt: now, deadline: later(now, m.config.AckTimeout), running: true, queued: m.running > 0,
 	}
 	j.chain.remove(j)
 	j.state, j.delivery, j.chain.last = delivered, d, d
@@ -144,7 +145,7 @@ func (m *Machine) expire(now time.Duration) {
 			return
 		}
 		blame := Failed
-		if d.running && m.config.Mode == Router {
+		if d.running && d.queued && m.config.Mode == Router {
 			blame = Unavailable // it may only be queued behind the one that hangs
 		}
 		m.Fail(now, d, Outcome{Blame: blame, Cause: ErrAckTimeout})
