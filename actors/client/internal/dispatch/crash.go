@@ -84,10 +84,24 @@ func (m *Machine) resolveSuspicion(now time.Duration) {
 	}
 	o := m.suspicion.outcome
 	if len(lost) > m.suspicion.panics {
-		o.Blame = Unavailable // the retries come one at a time, and show which it is
-	}
-	for _, d := range lost {
-		m.Fail(now, d, o)
+		m.retryApart(now, lost, o.Cause)
+	} else {
+		for _, d := range lost {
+			m.Fail(now, d, o)
+		}
 	}
 	m.suspicion = suspicion{}
+}
+
+// retryApart fails deliveries of which only some have caused a panic. The retries of a chain come one at a time, and
+// show which. Those of several chains could be lost together for ever, so the last of them gets a head start.
+func (m *Machine) retryApart(now time.Duration, lost []*Delivery, cause error) {
+	for i, d := range lost {
+		o := Outcome{Blame: Unavailable, Cause: cause}
+		if d.Count > 1 && i < len(lost)-1 {
+			o.Delay = max(m.config.Delay(d.Count), m.pace.retryAt-now) + 2*m.patience()
+			o.Delay += time.Duration(i) // they keep their order, so that each gets to be the last
+		}
+		m.Fail(now, d, o)
+	}
 }
