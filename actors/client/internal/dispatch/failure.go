@@ -85,7 +85,7 @@ func (p *partition) historyOf(r *protocol.Record) *history {
 	return nil
 }
 
-// history returns that of the job's first isolated record or, without one, of its first record that has failed.
+// history returns that of the job's first isolated record or, without one, of the record whose retry is last.
 func (j *job) history() (out history) {
 	if len(j.source.failures) == 0 {
 		return out
@@ -96,7 +96,7 @@ func (j *job) history() (out history) {
 		case h == nil:
 		case h.isolated:
 			return *h
-		case out.deliveries == 0:
+		case h.retryAt >= out.retryAt:
 			out = *h
 		}
 	}
@@ -158,7 +158,7 @@ func (m *Machine) record(now time.Duration, j *job, o Outcome, alone bool) {
 		if exhausted || o.Blame == Rejected && len(j.records) > 1 {
 			delay = 0
 		}
-		h.cause, h.exhausted, h.retryAt = o.Cause, exhausted, later(now, delay)
+		h.cause, h.exhausted, h.retryAt = o.Cause, exhausted, max(h.retryAt, later(now, delay))
 	}
 	j.chain.probing = true
 	if o.Blame != Interrupted && !exhausted {
