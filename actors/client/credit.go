@@ -35,6 +35,9 @@ func (c *consumer) progressed(ctx *actors.Context, m dispatch.Progress) {
 	if m.Release || len(o.out) == 0 || o.exact && m.Next < o.committed {
 		m.Ahead = dispatch.Amount{} // see endRefund
 	}
+	if !m.Transactional && len(c.undecided[o.tp]) == 0 {
+		o.exact = false
+	}
 	c.setAccount(o, m.Separate, m.Ahead)
 	c.acknowledged(ctx, &protocol.Acknowledge{Lease: m.Lease, Next: m.Next, Release: m.Release})
 }

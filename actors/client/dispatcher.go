@@ -103,7 +103,7 @@ func (d *Dispatcher) Receive(now time.Duration, message any) {
 		commit := d.requests[m.ID].(dispatch.Commit)
 		delete(d.requests, m.ID)
 		if !d.Committed(commit, m.Code) {
-			d.config.Logger.Warn("cannot commit acknowledged records until the partition's next transaction",
+			d.config.Logger.Warn("cannot commit acknowledged records in a transaction; committing them without one",
 				"topic", commit.Input.Topic, "partition", commit.Input.Partition.Partition, "error", ErrorOf(m.Fault))
 		}
 	}

@@ -16,10 +16,11 @@ const aheadCredits = 100
 // Progress tells a consumer the state of a lease.
 type Progress struct {
 	protocol.Lease
-	Next     int64  // everything before it is finished
-	Ahead    Amount // finished from Next on, which needs no credit
-	Separate bool   // the partition has a credit of its own, so that it cannot use up that of the others
-	Release  bool   // the lease is given back
+	Next          int64  // everything before it is finished
+	Ahead         Amount // finished from Next on, which needs no credit
+	Separate      bool   // the partition has a credit of its own, so that it cannot use up that of the others
+	Transactional bool   // transactions commit the offsets, and the consumer must not
+	Release       bool   // the lease is given back
 }
 
 func (m *Machine) report(s *source) {
@@ -38,7 +39,7 @@ func (m *Machine) report(s *source) {
 		maps.DeleteFunc(s.failures, func(at int64, _ *history) bool { return at < p.Next })
 	}
 	if !s.producer.IsZero() {
-		p.Next = m.commitAcknowledged(s, p.Next)
+		p.Next, p.Transactional = m.commitAcknowledged(s, p.Next), true
 	}
 	m.unblock(s)
 	p.Separate = m.config.Mode == PerPartition || len(s.failures) > 0 || m.paused.has(s.partition)
