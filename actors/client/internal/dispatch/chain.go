@@ -21,7 +21,7 @@ type chain struct {
 	jobs      int       // unfinished
 	waiting   []*job    // by offset
 	last      *Delivery // nil once it holds nothing up
-	letter    *job      // whose dead letter was last begun
+	writing   *job      // whose dead letter or, with PerKey, transaction was last begun
 	probing   bool      // a delivery has failed: see probation
 
 	ready  bool          // in Machine.ready
@@ -69,7 +69,7 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 	if m.held(now, c) {
 		return
 	}
-	c.last, c.letter = nil, nil
+	c.last, c.writing = nil, nil
 	if len(c.waiting) == 0 {
 		if c.jobs == 0 && c.partition.keys[c.key] == c {
 			delete(c.partition.keys, c.key)
@@ -105,11 +105,11 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 	}
 }
 
-// held reports whether a chain waits for its last delivery or dead letter.
+// held reports whether a chain waits for its last delivery or write.
 func (m *Machine) held(now time.Duration, c *chain) bool {
 	d := c.last
 	switch {
-	case c.letter != nil && c.letter.state == deadLettering:
+	case c.writing != nil && c.writing.state > delivered && c.writing.state < finished:
 		return true
 	case d == nil:
 		return false

@@ -20,7 +20,7 @@ func (m *Machine) giveUp(j *job, h history) {
 		m.finish(j, protocol.AckReject)
 		return
 	}
-	j.chain.letter = j
+	j.chain.writing = j
 	m.move(j, deadLettering)
 	m.emit(DeadLetter{report, j})
 }

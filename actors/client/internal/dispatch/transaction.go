@@ -64,6 +64,9 @@ func (m *Machine) Claim(now time.Duration, deliveries []*Delivery, producer acto
 	slices.SortStableFunc(c.jobs, func(a, b *job) int { return cmp.Compare(a.offset(), b.offset()) })
 	for _, j := range c.jobs {
 		j.claim = c
+		if m.config.Mode == PerKey { // after a timeout, the chain has forgotten the delivery
+			j.chain.writing = j
+		}
 		m.move(j, claimed)
 	}
 	return c, nil
