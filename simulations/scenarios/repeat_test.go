@@ -10,6 +10,7 @@ import (
 func TestSameSeedSameHash(t *testing.T) {
 	for _, name := range []string{
 		"swarm", "cluster", "streams", "i2-crash-points", "storage", "raft", "operator", "backup", "backup-restore",
+		"handlers",
 	} {
 		s, err := Named(name)
 		if err != nil {

@@ -68,6 +68,7 @@ func All() []Scenario {
 		{"balancing", "automatic balancing and repair are safe and settle, whatever gossip reports", Balancing},
 		{"gray", "slow and hung disks, wrong MTUs, starved nodes: writes resume, and health says why not", Gray},
 		{"schemas", "the schema registry on three nodes: no id is given twice, no schema is lost", Schemas},
+		{"handlers", "handlers of actor applications panic, hang and are slow: no record is lost", failingHandlers},
 		{"storage", "one log under every kind of crash (D-RECOVER)", overWorld("storage", StorageLog)},
 		{"commits", "one log and its journal through four power losses", overWorld("commits", commitLog)},
 		{"raft", "the metadata group, whose members come and go, under every kind of crash, and a network that loses, delays and cuts (I1, I6, B21, H15, H20)", overWorld("raft", RaftLog)},
