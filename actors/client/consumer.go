@@ -183,6 +183,7 @@ func (c *consumer) Receive(ctx *actors.Context, msg any) {
 		c.progressed(ctx, m)
 	case seek:
 		c.seek(ctx, m)
+		ctx.Send(c.Members[0], sought(m.partition))
 	case standby:
 		c.standby = bool(m)
 		c.beat(ctx)

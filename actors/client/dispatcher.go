@@ -32,7 +32,8 @@ type Dispatcher struct {
 	config   Dispatching
 	system   *actors.System
 	consumer actors.PID
-	letters  actors.PID // the producer of dead letters
+	letters  actors.PID                      // the producer of dead letters
+	seeks    map[protocol.TopicPartition]int // that the consumer has not confirmed
 
 	requests           map[uint64]any // letterWrite or dispatch.Commit
 	request            uint64
@@ -52,6 +53,7 @@ type standby bool
 // NewDispatcher spawns the consumer.
 func NewDispatcher(system *actors.System, config Dispatching) (d *Dispatcher, err error) {
 	d = &Dispatcher{Machine: dispatch.New(config.Rules), config: config, system: system, requests: map[uint64]any{}}
+	d.seeks = map[protocol.TopicPartition]int{}
 	c := config.Consumption
 	c.Credit, c.subscribed, c.startFrom = config.Rules.Credit, config.Topics, config.Start
 	c = c.withDefaults()
@@ -85,7 +87,9 @@ func (d *Dispatcher) Receive(now time.Duration, message any) {
 	case *protocol.PartitionAssigned:
 		d.Assign(m.Lease, m.Offset)
 	case *protocol.Delivered:
-		d.Add(m)
+		if d.seeks[m.Partition] == 0 {
+			d.Add(m)
+		}
 	case *protocol.RevokePartition:
 		d.Revoke(m.Number)
 	case *protocol.PartitionRevoked:
@@ -93,6 +97,8 @@ func (d *Dispatcher) Receive(now time.Duration, message any) {
 	case repositioned:
 		d.Close(m.previous, false)
 		d.Assign(m.Lease, 0)
+	case sought:
+		d.seeks[protocol.TopicPartition(m)]--
 	case *Acquired:
 		d.acquired(m)
 	case *AcquisitionLost:
@@ -158,6 +164,7 @@ func (d *Dispatcher) throttle() {
 // SeekTo moves one of Leases. Nothing that was read before is delivered afterwards.
 func (d *Dispatcher) SeekTo(lease protocol.Lease, to Position) {
 	d.Discard(lease.Number)
+	d.seeks[lease.Partition]++
 	d.system.Send(d.consumer, seek{lease.Partition, to})
 }
 

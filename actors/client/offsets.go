@@ -166,7 +166,10 @@ func (c *consumer) committed(ctx *actors.Context, m *protocol.OffsetsCommitted) 
 		switch code := m.Codes[i]; {
 		case code == protocol.None:
 			held := o.unplaced && len(o.buffer) > 0
-			if o.kept(c.offsets[i].Offset); held {
+			outdated := o.unplaced && o.acked != c.offsets[i].Offset // a seek has come meanwhile
+			o.kept(c.offsets[i].Offset)
+			o.unplaced = outdated
+			if held {
 				c.pump(ctx, o.by)
 			}
 		case Fences(code):

@@ -28,6 +28,8 @@ type (
 		protocol.Lease
 		previous uint64
 	}
+	// sought ends every seek. Records that came before it are from an earlier position, even under a new lease.
+	sought protocol.TopicPartition
 )
 
 // search finds the offset of a Position. An offset is compared with both ends of the log first, because a fetch
