@@ -170,5 +170,7 @@ func (m *Machine) record(now time.Duration, j *job, o Outcome, alone bool) {
 
 func (j *job) failure(deliveries int, cause error) Failure {
 	s := j.source
-	return Failure{Topic: s.topic, Partition: s.id.Partition, Record: j.records[0], Deliveries: deliveries, Cause: cause}
+	return Failure{
+		Topic: s.topic, Partition: s.id.Partition, Record: j.records[0], Deliveries: deliveries, Cause: cause,
+	}
 }
