@@ -21,7 +21,9 @@ type monitor struct {
 	attempts  []*attempt
 	ended     map[uint64]bool // leases
 	paused    map[int32]bool
-	separate  map[int32]bool // partitions that may have a credit of their own
+	separate  map[int32]bool  // partitions that may have a credit of their own
+	sought    map[int32]int64 // the offset of the last seek in the present lease
+	seeking   []int32         // the partitions of unconfirmed seeks, whose records are void
 	notBefore map[*record]time.Duration
 }
 
@@ -56,7 +58,7 @@ func (a *attempt) overdue(now time.Duration) bool {
 func newMonitor(w *Workload) *monitor {
 	return &monitor{
 		Workload: w, ended: map[uint64]bool{}, paused: map[int32]bool{}, separate: map[int32]bool{},
-		notBefore: map[*record]time.Duration{},
+		sought: map[int32]int64{}, notBefore: map[*record]time.Duration{},
 	}
 }
 
@@ -65,10 +67,8 @@ func (m *monitor) receive(message any) {
 	case *protocol.PartitionAssigned:
 		m.checkCommitted(e.Partition.Partition, e.Offset)
 	case *protocol.Delivered:
-		for _, r := range slices.Clone(m.received) { // a seek replaces a lease with a private message
-			if r.partition == e.Partition.Partition && r.lease != e.Number {
-				m.end(r.lease)
-			}
+		if slices.Contains(m.seeking, e.Partition.Partition) {
+			return
 		}
 		m.add(e.Number, e.Partition.Partition, e.Records, 0)
 		m.checkCredit(e.Partition.Partition)
@@ -77,16 +77,18 @@ func (m *monitor) receive(message any) {
 	case *protocol.RevokePartition: // its credit returns before PartitionRevoked
 		m.separate[e.Partition.Partition] = true
 	case *protocol.PartitionRevoked:
+		delete(m.sought, e.Partition.Partition)
 		m.end(e.Number)
 	case *client.AcquisitionLost:
 		m.end(e.Number)
+	default:
+		if fmt.Sprintf("%T", e) == "client.sought" { // a private type
+			m.seeking = m.seeking[1:]
+		}
 	}
 }
 
 func (m *monitor) add(lease uint64, partition int32, records []protocol.Record, acquisitions int) {
-	if m.ended[lease] {
-		return
-	}
 	for _, in := range records {
 		r := m.records[partition][in.Offset]
 		r.acquisitions = max(r.acquisitions, acquisitions)
@@ -113,6 +115,12 @@ func (m *monitor) end(lease uint64) {
 		}
 		return r.lease == lease
 	})
+}
+
+func (m *monitor) seek(lease protocol.Lease, offset int64) {
+	m.end(lease.Number)
+	m.seeking = append(m.seeking, lease.Partition.Partition)
+	m.sought[lease.Partition.Partition] = offset
 }
 
 func (m *monitor) setPaused(partition int32, paused bool) {
@@ -143,6 +151,9 @@ func (m *monitor) delivered(d *client.Delivery) *attempt {
 		r.deliveries++
 		r.last, r.attempts, a.records = a, append(r.attempts, a), append(a.records, r)
 	}
+	if at, ok := m.sought[d.Partition]; ok && (m.find(d.Partition, at) == nil || m.find(d.Partition, at-1) != nil) {
+		m.world.Fail("seek: %v is not read from offset %d", a.records, at)
+	}
 	m.attempts = append(m.attempts, a)
 	return a
 }
@@ -164,7 +175,7 @@ func (m *monitor) checkOrder(a *attempt, r *received) {
 
 // checkCredit bounds the unfinished records of a partition, with those of the others that share its credit.
 func (m *monitor) checkCredit(partition int32) {
-	for _, a := range m.attempts {
+	for _, a := range m.attempts { // a timeout is not reported if a dead letter follows
 		m.separate[a.Partition] = m.separate[a.Partition] || a.overdue(m.now())
 	}
 	shares := func(p int32) bool { return !m.separate[p] && m.Rules.Mode != client.DispatchPerPartition }

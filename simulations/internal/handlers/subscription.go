@@ -23,6 +23,7 @@ type subscription struct {
 	monitor           *monitor
 	edge, producer    actors.PID
 	inbox             []any
+	busyUntil         time.Duration // the inbox waits
 	timer             sim.Event
 	draining, leaving bool
 
@@ -79,6 +80,10 @@ func (s *subscription) after(wait time.Duration, do func()) {
 }
 
 func (s *subscription) receive() {
+	if s.now() < s.busyUntil {
+		s.after(s.busyUntil-s.now(), s.receive)
+		return
+	}
 	message := s.inbox[0]
 	s.inbox = s.inbox[1:]
 	s.trace("%T %+v", message, message)
@@ -166,6 +171,10 @@ func (s *subscription) seek() {
 	offset := s.draw.Between(0, s.committed[partition])
 	s.trace("seek to %d/%d", partition, offset)
 	s.seeks[partition] = append(s.seeks[partition], offset)
-	s.monitor.end(lease.Number)
+	s.monitor.seek(lease, offset)
 	s.dispatcher.SeekTo(lease, client.Position{Offset: offset})
+	if !s.healed && s.draw.Chance(0.3) { // again, before the records of this one are received
+		s.busyUntil = s.now() + 20*time.Millisecond
+		s.after(10*time.Millisecond, s.seek)
+	}
 }
