@@ -17,6 +17,7 @@ const decodedMax = 64 << 20
 // Source: CompletedFetch.nextFetchedRecord, consumeAbortedTransactionsUpTo.
 func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (out []protocol.Record, rest int64, err error) {
 	var open []protocol.ProducerID // of aborted transactions whose marker is still to come
+	out = slices.Grow(out, countRecords(batches))
 	for bytes := 0; len(batches) > 0; {
 		size, err := record.Peek(batches)
 		if err != nil {
@@ -55,9 +56,20 @@ func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (
 	return out, math.MaxInt64, nil
 }
 
+// countRecords estimates the records of a fetch. A corrupt count adds little.
+func countRecords(batches []byte) (n int) {
+	for {
+		size, err := record.Peek(batches)
+		if err != nil || size > len(batches) {
+			return n
+		}
+		n += max(0, min(int(record.Batch(batches).NumRecords()), size/8))
+		batches = batches[size:]
+	}
+}
+
 // appendRecords appends the records of one batch. They keep the decoder's memory, so each batch has its own.
 func appendRecords(out []protocol.Record, b record.Batch, from int64) ([]protocol.Record, error) {
-	out = slices.Grow(out, max(0, min(int(b.NumRecords()), len(b)/8))) // a corrupt count reserves little
 	err := b.Each(&record.Decoder{}, func(r record.Record) error {
 		if r.Offset < from {
 			return nil

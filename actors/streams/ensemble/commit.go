@@ -135,6 +135,7 @@ func (t *task) outputs() (orders []protocol.ProduceRecords, missing string, err 
 
 // changesOf are the records for the changelog of a store. Those that come in no order get that of their keys, so that the same input makes the same bytes.
 func changesOf(s *state.Store) (out []protocol.Record) {
+	out = slices.Grow(out, s.Pending())
 	for c := range s.Changes() {
 		out = append(out, protocol.Record{Timestamp: c.Timestamp, Key: c.Key, Value: c.Value})
 	}

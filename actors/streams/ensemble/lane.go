@@ -1,6 +1,8 @@
 package ensemble
 
 import (
+	"slices"
+
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -56,6 +58,7 @@ func inputOf(topic string, partition int32, r *protocol.Record) streams.Input {
 }
 
 func (l *lane) add(records []protocol.Record) {
+	l.records = slices.Grow(l.records, len(records))
 	for i := range records {
 		in := inputOf(l.topic, l.Partition.Partition, &records[i])
 		l.records, l.bytes = append(l.records, in), l.bytes+weigh(in.Key, in.Value, in.Headers)

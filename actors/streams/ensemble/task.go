@@ -72,6 +72,9 @@ func (m *member) newTask(self actors.PID, r *role, offsets []protocol.CommitOffs
 		member: self, producer: m.producer, runner: m.runner, who: m.who, epoch: m.wantedAt,
 		reader: m.reader(), backend: state.NewMemory(), most: m.CommitRecords,
 	}
+	if m.keyed != nil {
+		t.backend = newPacked()
+	}
 	for i, topic := range r.sources {
 		t.lanes = append(t.lanes, newLane(topic, r.partition, offsets[i]))
 	}

@@ -86,6 +86,9 @@ func (m *Machine) open(lease protocol.Lease) *source {
 // cut makes jobs of records. next is the offset to commit when all of them are finished.
 func (m *Machine) cut(s *source, records []protocol.Record, next int64) {
 	s.end = next
+	if m.merge(s, records) {
+		return
+	}
 	for len(records) > 0 {
 		n := min(len(records), m.config.BatchRecords)
 		if s.earlierDeliveries() > 0 { // its history ended with its last acquisition
@@ -101,6 +104,20 @@ func (m *Machine) cut(s *source, records []protocol.Record, next int64) {
 		s.insert(j, s.last)
 		m.enqueue(j)
 	}
+}
+
+// merge adds records to the last job if that is new and has room. An acknowledgement brings as many records as it had,
+// and the end of each fetch splits a job, so jobs would otherwise shrink until each has one record.
+func (m *Machine) merge(s *source, records []protocol.Record) bool {
+	j := s.last
+	if j == nil || j.offset() < s.deliveredTo || len(s.failures) > 0 || m.config.Mode.Keyed() {
+		return false
+	}
+	if j.state != waiting || j.end < s.acknowledgedTo || len(j.records)+len(records) > m.config.BatchRecords {
+		return false
+	}
+	j.records, j.end = slices.Concat(j.records, records), s.end
+	return true
 }
 
 // sameKey counts the leading records that have the key of the first.
