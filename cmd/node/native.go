@@ -267,11 +267,11 @@ func (anywhere) TopicExplainer() (actors.PID, protocol.Fault) {
 
 // ShareCoordinator implements client.ExtendedRoutes.
 func (r *routes) ShareCoordinator(group string) (actors.PID, protocol.Fault) {
-	if fault := r.images.Load().Lacks(image.LevelShares, "share groups"); fault.Failed() {
-		return actors.PID{}, fault
-	}
 	pid, code := r.Coordinator(group)
-	return pid, protocol.Fault{Code: code}
+	if code != protocol.None { // a node that has just started may not know the feature level yet
+		return pid, protocol.Fault{Code: code}
+	}
+	return pid, r.images.Load().Lacks(image.LevelShares, "share groups")
 }
 
 // Shares takes ShareFetch for the partitions that this node leads.
