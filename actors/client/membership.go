@@ -233,6 +233,9 @@ func (c *consumer) assignTo(o *owned, by int) {
 
 // fenced: the coordinator has given everything away. Begin anew.
 func (c *consumer) fenced(ctx *actors.Context) {
+	if len(c.owned) > 0 {
+		ctx.Logger().Warn("removed from the group; uncommitted records will be delivered again", "group", c.Group)
+	}
 	for _, o := range slices.Clone(c.owned) {
 		c.release(ctx, o, true)
 	}

@@ -25,7 +25,7 @@ type Batch struct {
 
 	subscription *subscription
 	delivery     *client.Delivery
-	recipient    *actor.PID // nil behind a router
+	recipient    *actor.PID
 }
 
 var errNacked = errors.New("the handler gave no cause")
@@ -82,11 +82,15 @@ func (b *Batch) IgnoreDeadLetterLogging() {}
 
 // GetAutoResponse implements actor.AutoRespond: protoactor calls it when a Receive has returned from the batch.
 func (b *Batch) GetAutoResponse(ctx actor.Context) any {
-	switch s := b.subscription; {
-	case s == nil || ctx == nil:
-	case b.recipient == nil || b.recipient.Id == ctx.Self().Id:
+	s := b.subscription
+	if s == nil || ctx == nil {
+		return quiet{}
+	}
+	direct := ctx.Self().Equal(b.recipient)
+	if direct || s.mode == client.DispatchToRouter {
 		s.update(func(d *client.Dispatcher, now time.Duration) { d.Returned(now, b.delivery) })
-	case !descends(ctx.Self(), b.recipient):
+	}
+	if !direct && !descends(ctx.Self(), b.recipient) {
 		s.PostUserMessage(workerSeen{ctx.Self()})
 	}
 	return quiet{}

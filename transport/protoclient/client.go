@@ -46,6 +46,7 @@ type Client struct {
 	publisher *actor.PID // keeps the handlers of events off the threads of cluster
 
 	closing             sync.Once
+	transactional       atomic.Bool // it has had such a producer
 	disconnected        atomic.Bool
 	closeErr            error
 	producing, fetching sync.WaitGroup // running producers and subscriptions
@@ -98,8 +99,8 @@ func (c *Client) memberName(subscriber *actor.PID) string {
 // records, and disconnects. If ctx ends first, it returns an error, and the remaining requests fail with ErrClosed. The
 // error includes the failures, since Connect, of requests that had no sender to respond to.
 //
-// A handler is known to work while it is in Receive, or after InProgress. For other unacknowledged batches, Close waits
-// two seconds or half the time until the deadline of ctx, at most 30 seconds, and then logs a warning.
+// It waits for an unacknowledged batch while that is in Receive, or after InProgress. Other work gets half the time
+// until the deadline of ctx, from 2 to 30 seconds, and then a warning is logged.
 func (c *Client) Close(ctx context.Context) error {
 	c.closing.Do(func() { c.closeErr = c.close(ctx) })
 	return c.closeErr
@@ -112,17 +113,14 @@ func (c *Client) close(ctx context.Context) error {
 	subscriptions = slices.AppendSeq(subscriptions, maps.Values(c.durables))
 	c.mu.Unlock()
 	defer c.system.Root.Poison(c.publisher)
-	patience := drainTimeout
-	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(max(patience, time.Until(deadline)/2), leaveTimeout)
-	}
-	stopped := make(chan struct{})
+	left, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
 		for _, pid := range subscriptions {
-			c.system.Root.Send(pid, drain{patience: patience})
+			c.system.Root.Send(pid, drainWithin(ctx))
 		}
 		c.fetching.Wait()
+		close(left)
 		for _, pid := range producers {
 			c.system.Root.Stop(pid)
 		}
@@ -135,6 +133,10 @@ func (c *Client) close(ctx context.Context) error {
 		err = fmt.Errorf("closed without waiting for all records and offsets: %w", context.Cause(ctx))
 		for _, pid := range subscriptions {
 			c.system.Root.Stop(pid)
+		}
+		select { // for the last commits
+		case <-left:
+		case <-time.After(disconnectTimeout):
 		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), disconnectTimeout)

@@ -31,7 +31,7 @@ type durableHost struct {
 
 func newDurableHost(c *Client, config Subscription) *durableHost {
 	h := &durableHost{Mailbox: actor.Unbounded()(), reporter: newReporter(c, config.Group), client: c, config: config}
-	h.topics = &topicWatch{client: c, config: config, missing: map[string]int{}}
+	h.topics = &topicWatch{client: c, config: config, explains: true, missing: map[string]int{}}
 	h.edge = c.cluster.System().Edge("durable", h.PostUserMessage)
 	return h
 }

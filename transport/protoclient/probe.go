@@ -2,6 +2,7 @@ package protoclient
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -20,12 +21,14 @@ var errSwallowed = errors.New("the handler did not return from the batch, and no
 type probing struct {
 	latest  *probe
 	awaited map[string]bool // by actor ID
+	// unwelcome is set if the subscriber may have panicked at a probe. It then gets none before AckTimeout.
+	unwelcome bool
 }
 
 type probe struct {
 	quiet
 	sent       uint64
-	announcing *Assigned
+	announcing []announcement
 	outcome    client.Outcome
 }
 
@@ -41,7 +44,7 @@ func (p *probe) GetAutoResponse(ctx actor.Context) any { return probed{probe: p,
 func (h *supervised) probeIfSlow(ctx actor.Context) {
 	slow := false
 	h.locked(func(d *client.Dispatcher, now time.Duration) { slow = d.RunsSince(now - probeAfter) })
-	if slow && len(h.awaited) == 0 {
+	if slow && len(h.awaited) == 0 && !h.unwelcome {
 		h.probe(ctx, client.Outcome{Blame: client.BlameFailed, Cause: errSwallowed})
 	}
 }
@@ -51,12 +54,9 @@ func (h *supervised) probe(ctx actor.Context, outcome client.Outcome) {
 	if len(h.awaited) > 0 && !errors.Is(h.latest.outcome.Cause, errSwallowed) {
 		outcome.Blame = min(outcome.Blame, h.latest.outcome.Blame)
 	}
-	targets := h.routees
-	if h.mode != client.DispatchToRouter {
-		targets = []*actor.PID{h.pid}
-	}
-	h.latest, h.awaited = &probe{sent: h.sent, announcing: h.announcing, outcome: outcome}, map[string]bool{}
-	for _, pid := range targets {
+	h.latest = &probe{sent: h.sent, announcing: slices.Clone(h.announcing), outcome: outcome}
+	h.awaited = map[string]bool{}
+	for _, pid := range h.targets() {
 		h.awaited[pid.Id] = true
 		ctx.Request(pid, h.latest)
 	}
@@ -69,6 +69,8 @@ func (h *supervised) probed(ctx actor.Context, m probed) {
 	delete(h.awaited, m.by)
 	if len(h.awaited) == 0 {
 		h.locked(func(d *client.Dispatcher, now time.Duration) { d.Passed(now, m.probe.sent, m.probe.outcome) })
-		h.announced(ctx, m.probe.announcing)
+		h.endAnnouncements(ctx, func(a announcement) bool { // that middleware has kept from the actor
+			return slices.Contains(m.probe.announcing, a) && !slices.Contains(h.interrupted, a)
+		})
 	}
 }

@@ -98,6 +98,9 @@ func (c *Client) NewProducer(config ProducerConfig) (*actor.PID, error) {
 	p := &producer{Mailbox: actor.Unbounded()(), config: config, client: c, inner: inner, held: map[*transaction]bool{}}
 	p.changed.L, p.pending = &p.mu, newAccumulator(c.cluster)
 	p.timer = time.AfterFunc(math.MaxInt64, p.submit)
+	if config.TransactionalID != "" {
+		c.transactional.Store(true)
+	}
 	c.producing.Add(1)
 	props := actor.PropsFromFunc(p.receive, actor.WithMailbox(func() actor.Mailbox { return p }))
 	c.producers[p] = c.system.Root.SpawnPrefix(props, "troupe-producer")

@@ -2,6 +2,7 @@ package protoclient
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,9 +14,15 @@ import (
 // recipient is an actor that gets batches. It gets none while it handles an *Assigned, where it may seek or pause.
 type recipient struct {
 	pid        *actor.PID
-	announcing *Assigned // the last one sent, until Receive has returned from it
+	announcing []announcement
 	held       []*Batch
 	sent       uint64 // the sequence of the last delivery
+}
+
+// announcement is an *Assigned from which Receive has not returned.
+type announcement struct {
+	*Assigned
+	to *actor.PID
 }
 
 // Messages to a subscription about the application's actors.
@@ -23,6 +30,10 @@ type (
 	announced struct {
 		quiet
 		assigned *Assigned
+	}
+	revocationHandled struct {
+		quiet
+		revoked *Revoked
 	}
 	panicked struct {
 		who       *actor.PID
@@ -40,18 +51,26 @@ type (
 // GetAutoResponse implements actor.AutoRespond.
 func (a *Assigned) GetAutoResponse(actor.Context) any { return announced{assigned: a} }
 
-func (r *recipient) announce(ctx actor.Context, a *Assigned) {
-	r.announcing = a
-	ctx.Request(r.pid, a)
+// GetAutoResponse implements actor.AutoRespond.
+func (r *Revoked) GetAutoResponse(actor.Context) any { return revocationHandled{revoked: r} }
+
+func (r *recipient) announce(ctx actor.Context, to *actor.PID, a Assigned) {
+	r.announcing = append(r.announcing, announcement{&a, to})
+	ctx.Request(to, &a)
 }
 
-// announced sends the batches that have waited for an *Assigned.
-func (r *recipient) announced(ctx actor.Context, a *Assigned) {
-	if a != r.announcing {
+func (r *recipient) announced(ctx actor.Context, assigned *Assigned) {
+	r.endAnnouncements(ctx, func(a announcement) bool { return a.Assigned == assigned })
+}
+
+// endAnnouncements stops waiting for some. After the last, it sends the batches that were held.
+func (r *recipient) endAnnouncements(ctx actor.Context, which func(announcement) bool) {
+	r.announcing = slices.DeleteFunc(r.announcing, which)
+	if len(r.announcing) > 0 {
 		return
 	}
 	held := r.held
-	r.announcing, r.held = nil, nil
+	r.held = nil
 	for _, b := range held {
 		if b.confirm() {
 			r.send(ctx, b)
@@ -60,14 +79,11 @@ func (r *recipient) announced(ctx actor.Context, a *Assigned) {
 }
 
 func (r *recipient) send(ctx actor.Context, b *Batch) {
-	if r.announcing != nil {
+	if len(r.announcing) > 0 {
 		r.held = append(r.held, b)
 		return
 	}
-	if b.subscription.mode != client.DispatchToRouter {
-		b.recipient = r.pid
-	}
-	r.sent = b.delivery.Sequence
+	b.recipient, r.sent = r.pid, b.delivery.Sequence
 	ctx.Send(r.pid, &actor.MessageEnvelope{Header: traceOf(b.Records), Message: b, Sender: ctx.Self()})
 }
 

@@ -23,7 +23,19 @@ func isRouter(process actor.Process) bool {
 
 func (h *supervised) isRoutee(pid *actor.PID) bool { return slices.ContainsFunc(h.routees, pid.Equal) }
 
+// targets are the actors that handle the subscription's messages.
+func (h *supervised) targets() []*actor.PID {
+	if h.mode == client.DispatchToRouter {
+		return h.routees
+	}
+	return []*actor.PID{h.pid}
+}
+
 func (h *supervised) setRoutees(ctx actor.Context, routees []*actor.PID) {
+	routees = slices.DeleteFunc(routees, func(pid *actor.PID) bool { // a group router keeps those that have stopped
+		_, alive := h.client.system.ProcessRegistry.Get(pid)
+		return !alive
+	})
 	if len(routees) == 0 {
 		h.warn("troupe: the router has no routees", "router", h.pid.Id)
 	}
@@ -34,10 +46,15 @@ func (h *supervised) setRoutees(ctx actor.Context, routees []*actor.PID) {
 	}
 	h.routees = routees
 	h.locked(func(d *client.Dispatcher, _ time.Duration) { d.SetConcurrency(batchesPerRoutee * len(routees)) })
+	for _, message := range h.early {
+		h.notify(ctx, message)
+	}
+	h.early = nil
 }
 
 // routeeStopped looks for the batches that were in a routee's mailbox.
 func (h *supervised) routeeStopped(ctx actor.Context, who *actor.PID) {
 	h.setRoutees(ctx, slices.DeleteFunc(h.routees, who.Equal))
+	h.endAnnouncements(ctx, func(a announcement) bool { return who.Equal(a.to) })
 	h.probe(ctx, client.Outcome{Blame: client.BlameUnavailable, Cause: errors.New("routee " + who.Id + " has stopped")})
 }

@@ -24,20 +24,31 @@ const (
 // drain asks a subscription to finish the work that has begun, and to stop.
 type drain struct {
 	quiet
-	patience time.Duration // for handlers that give no sign of work
+	patience time.Duration // for handlers that give no sign of work, beyond their usual time
+	limit    time.Duration // for such handlers, whatever their usual time is
+}
+
+func drainWithin(ctx context.Context) drain {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return drain{patience: drainTimeout, limit: leaveTimeout}
+	}
+	half := min(max(drainTimeout, time.Until(deadline)/2), leaveTimeout)
+	return drain{patience: half, limit: half}
 }
 
 // shutdown is how far a subscription is with that.
 type shutdown struct {
 	draining bool
 	patience time.Duration
+	giveUpAt time.Duration // on handlers that give no sign of work
 	leaveAt  time.Duration // when it stops without waiting for its partitions to be revoked; 0 while work remains
 	left     bool          // the consumer has ended
 	finished sync.Once
 }
 
 func (s *subscription) drain(m drain) {
-	s.draining, s.patience = true, m.patience
+	s.draining, s.patience, s.giveUpAt = true, m.patience, s.client.now()+m.limit
 	s.locked(func(d *client.Dispatcher, now time.Duration) { d.Drain(now) })
 }
 
@@ -51,16 +62,18 @@ func (s *subscription) continueDrain(ctx actor.Context) {
 	}
 	abandoned := 0
 	s.locked(func(d *client.Dispatcher, now time.Duration) {
-		switch work, silence := d.Unfinished(now); {
+		work, silence := d.Unfinished(now)
+		doubtful := work.Silent + d.Running() // a handler that runs after its Ack may be the caller of Close
+		switch {
 		case work.Active > 0:
-		case work.Silent+work.Queued == 0:
-			s.leaveAt = now + drainTimeout
-		case silence >= s.patience:
-			abandoned = work.Silent + work.Queued
+		case doubtful+work.Queued == 0:
+			s.leaveAt = now + s.patience
+		case silence >= s.patience || work.Silent > 0 && now >= s.giveUpAt:
+			abandoned = doubtful + work.Queued
 		}
 	})
 	if abandoned > 0 {
-		s.logger.Warn("troupe: closing with unacknowledged records, which will be delivered again; "+
+		s.logger.Warn("troupe: closing before all handlers are done; unacknowledged records will be delivered again; "+
 			"Batch.InProgress makes Close wait", "records", abandoned)
 		ctx.Stop(ctx.Self())
 	} else if s.leaveAt != 0 {

@@ -89,8 +89,12 @@ func outcomeAt(message any, cause error) client.Outcome {
 	switch message.(type) {
 	case *actor.Started, *Assigned:
 		return client.Outcome{Blame: client.BlameUnavailable, Cause: cause}
+	case *Batch:
+		return outcomeOf(cause)
 	}
-	return outcomeOf(cause)
+	outcome := outcomeOf(cause)
+	outcome.Blame = min(outcome.Blame, client.BlameFailed) // the message may have nothing to do with the record
+	return outcome
 }
 
 func (h *spawned) leftovers() (stopping, hung int) {
@@ -179,10 +183,16 @@ func (h *spawned) spawn(ctx actor.Context, id childID, offset int64) (c *child, 
 	}()
 	h.stopIdle(ctx, 2)
 	c = &child{id: id, recipient: recipient{pid: ctx.Spawn(h.props)}, used: h.client.now()}
+	if process, _ := h.client.system.ProcessRegistry.Get(c.pid); isRouter(process) {
+		err = invalid("the Props are those of a router: spawn it, and use Subscribe")
+		ctx.Stop(c.pid)
+		h.end(ctx, err)
+		return nil, err
+	}
 	c.element = h.byUse.PushBack(c)
 	h.children[id], h.byPID[c.pid.Id] = c, c
 	if h.mode == client.DispatchPerPartition {
-		c.announce(ctx, &Assigned{id.partition.Topic, id.partition.Partition, offset})
+		c.announce(ctx, c.pid, Assigned{id.partition.Topic, id.partition.Partition, offset})
 	}
 	return c, nil
 }

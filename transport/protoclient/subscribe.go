@@ -34,7 +34,7 @@ func (c *Client) Subscribe(subscriber *actor.PID, config Subscription) (*actor.P
 }
 
 // SubscribePerPartition spawns an actor from props for each assigned partition. It gets *Assigned first, then *Batch
-// and *DataLoss, and *Revoked before it is stopped. An actor that panics, hangs or was stopped as idle is replaced.
+// and *DataLoss, and *Revoked if the partition goes. An actor that panics, hangs or was stopped as idle is replaced.
 // The subscription ends when the returned actor stops; its *Failure goes to the event stream.
 func (c *Client) SubscribePerPartition(props *actor.Props, config Subscription) (*actor.PID, error) {
 	return c.subscribeSpawned(props, &subscription{config: config, mode: client.DispatchPerPartition})
@@ -72,8 +72,7 @@ func (c *Client) subscribe(s *subscription) (pid *actor.PID, err error) {
 		return nil, ErrClosed
 	}
 	for old, pid := range c.subscriptions {
-		same := s.process != nil && old.process == s.process && reflect.DeepEqual(old.config, s.config)
-		if same && !old.stopping.Load() {
+		if s.repeats(old) && !old.stopping.Load() {
 			old.PostUserMessage(resubscribed{})
 			return pid, nil
 		}
@@ -90,6 +89,13 @@ func (c *Client) subscribe(s *subscription) (pid *actor.PID, err error) {
 		return nil, err
 	}
 	return pid, nil
+}
+
+// repeats ignores Start, which an actor that subscribes on each restart may compute anew.
+func (s *subscription) repeats(old *subscription) bool {
+	config := s.config
+	config.Start = old.config.Start
+	return s.process != nil && old.process == s.process && reflect.DeepEqual(old.config, config)
 }
 
 // PostSystemMessage implements actor.Mailbox. It records a Stop at once, so that a Subscribe right after it creates a

@@ -51,7 +51,7 @@ type handlers interface {
 	// receive gets the subscription's messages, and also *Assigned, *Revoked, *DataLoss, client.HandlerHung and tick.
 	receive(ctx actor.Context, message any)
 	deliver(ctx actor.Context, b *Batch)
-	// leftovers counts the spawned actors that were told to stop and have not, and those among them that hang.
+	// leftovers counts the actors that have yet to handle *Revoked or to stop, and those among them that hang.
 	leftovers() (stopping, hung int)
 }
 
@@ -142,6 +142,10 @@ func (s *subscription) route(ctx actor.Context, message any) {
 		s.handlers.receive(ctx, &Assigned{m.Topic, m.Partition.Partition, m.Offset})
 	case *protocol.PartitionRevoked:
 		s.handlers.receive(ctx, &Revoked{m.Topic, m.Partition.Partition, m.Lost})
+		if m.Lost && s.leaveAt != 0 {
+			s.client.fail(nil, s.config, fmt.Errorf("partition %d of %s was lost before its last commit",
+				m.Partition.Partition, m.Topic))
+		}
 	case *protocol.ConsumerEnded:
 		s.left = true
 		if m.Failed() || s.leaveAt == 0 {
@@ -196,7 +200,12 @@ func (s *subscription) step(ctx actor.Context) {
 
 func (s *subscription) poll(ctx actor.Context) (due time.Duration) {
 	var effects []any
-	s.locked(func(d *client.Dispatcher, now time.Duration) { effects, due = d.Poll(now), d.Due() })
+	s.locked(func(d *client.Dispatcher, now time.Duration) {
+		if s.client.transactional.Load() {
+			d.DeliverByOffset()
+		}
+		effects, due = d.Poll(now), d.Due()
+	})
 	for _, effect := range effects {
 		switch e := effect.(type) {
 		case *client.Delivery:

@@ -16,18 +16,19 @@ const missingTopicWait = 3 * time.Second
 
 // topicWatch resolves the topics of a subscription, and reports those that it waits for.
 type topicWatch struct {
-	client  *Client
-	config  Subscription
-	pattern *regexp.Regexp // nil: none
-	checkAt time.Duration
-	missing map[string]int // in how many consecutive checks; "" stands for the pattern
+	client   *Client
+	config   Subscription
+	pattern  *regexp.Regexp // nil: none
+	explains bool           // it asks why a topic is missing; a consumer in a group is told by its coordinator
+	checkAt  time.Duration
+	missing  map[string]int // in how many consecutive checks; "" stands for the pattern
 }
 
 // topicForbidden ends a subscription to a topic that the principal may not describe.
 type topicForbidden struct{ err error }
 
 func newTopicWatch(c *Client, config Subscription) (w *topicWatch, err error) {
-	w = &topicWatch{client: c, config: config, missing: map[string]int{}}
+	w = &topicWatch{client: c, config: config, explains: config.Group == "", missing: map[string]int{}}
 	if config.Pattern != "" {
 		w.pattern, err = pattern.Whole(config.Pattern)
 	}
@@ -59,7 +60,7 @@ func (w *topicWatch) check(now time.Duration, logger *slog.Logger, post func(any
 	w.checkAt = now + missingTopicWait
 	for _, name := range w.config.Topics {
 		_, known := w.client.cluster.Routes().Topic(name)
-		if !known && w.missing[name] < 2 {
+		if !known && w.explains {
 			w.explain(name, post)
 		}
 		if w.staysMissing(name, !known) {

@@ -70,6 +70,8 @@ func (m *member) heard(ctx *actors.Context, a *protocol.StreamsHeartbeat) {
 	case client.Retries(a.Code) || a.Code == protocol.UnsupportedVersion:
 		m.beatLater(ctx, a.Fault)
 	case client.Fences(a.Code) && m.epoch > 0:
+		ctx.Logger().Warn("removed from the group; discarding uncommitted work and joining again",
+			"application", m.topology.Name, "code", a.Code.Name())
 		m.epoch, m.target = 0, nil
 		m.dropAll(ctx)
 		m.reconcile(ctx)

@@ -59,6 +59,7 @@ func (p *program) subscribe() {
 	s.startHandlers()
 	if p.Kind == Copier {
 		s.startProducer()
+		s.dispatcher.DeliverByOffset()
 	}
 	s.control(p.Faults, 6*time.Second, s.drain)
 	s.control(p.Pauses, time.Second, s.pause)

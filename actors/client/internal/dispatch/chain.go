@@ -95,6 +95,7 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 		m.giveUp(j, h)
 	case h.deliveries > 0 && s.grant.releases(h.failedAlone):
 		m.finish(j, protocol.AckRelease)
+	case m.byOffset && s.grant == nil && j.prev != nil && j.prev.state == waiting:
 	case now < allowed:
 		m.sleep(c, allowed)
 	case m.config.Mode == Router && m.running > 0 && errors.Is(h.cause, ErrAckTimeout):
@@ -135,6 +136,16 @@ func (m *Machine) held(now time.Duration, c *chain) bool {
 func (m *Machine) awaitIdle(c *chain) {
 	m.pace.limit, c.ready = 1, true
 	m.ready = slices.Insert(m.ready, 0, c)
+}
+
+// DeliverByOffset keeps the keys of a router from overtaking each other. A routee that waits for its transaction would
+// otherwise wait for an earlier record, which can only queue behind it.
+func (m *Machine) DeliverByOffset() { m.byOffset = m.config.Mode == Router }
+
+func (m *Machine) wakeNext(j *job) {
+	if m.byOffset && j.next != nil {
+		m.wake(j.next.chain)
+	}
 }
 
 // wake makes Poll visit a chain.

@@ -22,14 +22,31 @@ func (m *Machine) Crashed(now time.Duration, handler any, o Outcome) {
 	culprit := slices.IndexFunc(lost, func(d *Delivery) bool { return d.running })
 	if culprit < 0 && len(lost) > 1 {
 		o.Blame = min(o.Blame, Unavailable)
+	} else if culprit < 0 {
+		o.Blame = min(o.Blame, Failed) // it was another message
 	}
 	for i, d := range lost {
 		own := o
 		if i != max(culprit, 0) {
 			own.Blame = Interrupted
 		}
+		own.presumed = m.config.Mode == OneActor && own.Blame >= Failed && d.running && d.Open()
+		d.presumed = own.presumed
 		m.Lost(now, d, own)
 	}
+}
+
+// pardon takes back the blame for a panic. The handler has returned from the delivery, so it had panicked at another
+// message.
+func (m *Machine) pardon(d *Delivery) {
+	d.presumed = false
+	for i := range d.Records {
+		if h := d.job.source.historyOf(&d.Records[i]); h != nil && d.job.state == waiting {
+			h.failures = max(0, h.failures-1)
+			h.exhausted, h.failedAlone = false, false
+		}
+	}
+	m.touch(d.job.source)
 }
 
 // Lost says that the handler of a delivery will not return from it.

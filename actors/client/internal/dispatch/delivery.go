@@ -25,6 +25,7 @@ type Delivery struct {
 	element                      *list.Element // in Machine.deliveries
 	sentAt, returnedAt, deadline time.Duration
 	running, hung, suspect       bool
+	presumed                     bool // see Outcome
 	queued                       bool // others were running when it was sent
 	progressing                  bool // the handler has called InProgress
 	refused                      bool // the handler has called Nack, so a deferred Ack must not count
@@ -54,6 +55,7 @@ func (m *Machine) deliver(now time.Duration, j *job, count int) {
 	m.running++
 	d.element = m.deliveries.PushBack(d)
 	m.emit(d)
+	m.wakeNext(j)
 }
 
 // Confirm reports whether a delivery that the caller has held back is still to be made. Otherwise it is withdrawn.
@@ -72,6 +74,8 @@ func (m *Machine) Returned(now time.Duration, d *Delivery) {
 	if d.running {
 		m.pace.succeeded()
 		m.stopRunning(now, d)
+	} else if d.presumed {
+		m.pardon(d)
 	}
 }
 

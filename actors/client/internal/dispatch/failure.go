@@ -46,6 +46,8 @@ type Outcome struct {
 	Blame Blame
 	Cause error
 	Delay time.Duration // replaces the backoff, if positive
+
+	presumed bool // the delivery may only have been in the mailbox: see pardon
 }
 
 // Failure reports records that wait for a retry, or one that was dead-lettered.
@@ -155,7 +157,9 @@ func (m *Machine) record(now time.Duration, j *job, o Outcome, alone bool) {
 		}
 		h.failedAlone = alone && o.Blame >= Failed
 		exhausted = h.failedAlone && (m.config.Exhausted(o.Blame, h.failures) || s.grant.exhausted(o.Blame))
-		if exhausted || o.Blame == Rejected && len(j.records) > 1 {
+		if exhausted && o.presumed {
+			delay = m.config.Backoff
+		} else if exhausted || o.Blame == Rejected && len(j.records) > 1 {
 			delay = 0
 		}
 		h.cause, h.exhausted, h.retryAt = o.Cause, exhausted, max(h.retryAt, later(now, delay))

@@ -77,6 +77,7 @@ func (m *Machine) move(j *job, to jobState) {
 		m.retire(j.delivery)
 	}
 	m.wake(j.chain)
+	m.wakeNext(j)
 	m.touch(j.source)
 }
 

@@ -78,6 +78,7 @@ type Machine struct {
 	lastAck    time.Duration // when a handler last returned, acknowledged or reported progress
 
 	draining bool
+	byOffset bool // see DeliverByOffset
 	effects  []any
 }
 
