@@ -15,7 +15,7 @@ func (c *consumer) give(ctx *actors.Context, o *owned) {
 
 // read asks for the next records, if there are none to deliver.
 func (c *consumer) read(ctx *actors.Context, o *owned) {
-	if o.phase != reading || o.lease == 0 || o.fetch != 0 || o.waits || len(o.buffer) > 0 {
+	if o.phase != reading || o.lease == 0 || o.fetch != 0 || o.waits || len(o.buffer) > 0 || o.undecoded != nil {
 		return
 	}
 	if o.search != nil {
@@ -87,7 +87,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 
 // arrived takes an answer that is no failure.
 func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFetched) {
-	records, rest, err := decode(m.Batches, m.Offset, m.Aborted)
+	undecoded, err := newDecoding(m.Batches, m.Offset, m.Aborted)
 	if err != nil {
 		c.unreadable(ctx, o, protocol.CorruptMessage, err.Error())
 		return
@@ -101,12 +101,22 @@ func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFet
 	if !o.opened {
 		c.give(ctx, o)
 	}
-	next := min(m.Next, rest)
-	o.strict, o.epochs = false, o.epochs.read(m, o.acked, next)
-	o.lane.fetched(records, next)
+	o.strict, o.epochs = false, o.epochs.read(m, o.acked, m.Next)
+	o.undecoded, o.fetchEnd = undecoded, m.Next
+	if !c.refill(ctx, o, deliverMax) {
+		return
+	}
 	c.pump(ctx, o.by)
 	c.read(ctx, o)
 	c.commitSoon(ctx)
+}
+
+// refill reports false if the consumer has ended.
+func (c *consumer) refill(ctx *actors.Context, o *owned, n int) bool {
+	if err := o.refill(n); err != nil && !c.over {
+		c.unreadable(ctx, o, protocol.CorruptMessage, err.Error())
+	}
+	return !c.over
 }
 
 // begin is told where a partition begins or ends.
@@ -158,10 +168,17 @@ func (c *consumer) pump(ctx *actors.Context, by int) {
 		h.turn = (h.turn + 1) % n
 		o := c.owned[h.turn]
 		idle++
-		if o.by != by || o.phase != reading || !o.opened || o.unplaced || o.lease == 0 || len(o.buffer) == 0 {
+		if o.by != by || o.phase != reading || !o.opened || o.unplaced || o.lease == 0 {
 			continue
 		}
-		if !c.creditOf(o).available() {
+		if !c.creditOf(o).available() || len(o.buffer) == 0 && o.undecoded == nil {
+			continue
+		}
+		if !c.refill(ctx, o, min(deliverMax, c.creditOf(o).records)) {
+			return
+		}
+		if len(o.buffer) == 0 { // the rest were empty batches
+			c.read(ctx, o)
 			continue
 		}
 		idle = 0

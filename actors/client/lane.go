@@ -24,6 +24,8 @@ type lane struct {
 	epochs    history // from the record before acked up to position
 	out       []unacknowledged
 	buffer    []protocol.Record
+	undecoded *decoding // the rest of the last fetch, from position to fetchEnd; nil if there is none
+	fetchEnd  int64
 	exact     bool // offsets are committed in transactions, and only there is known where the group is
 	unplaced  bool // it began at the end, which is not committed yet: nothing is delivered, or a transaction could keep that from ever being
 }
@@ -44,6 +46,21 @@ func (l *lane) fetched(records []protocol.Record, next int64) {
 	invariant.Check(len(l.buffer) == 0, "a read of %d records while %d are not delivered", len(records), len(l.buffer))
 	l.buffer, l.position = records, max(l.position, next)
 	l.pass()
+}
+
+// refill decodes up to n more records of the last fetch, if the buffer is empty.
+func (l *lane) refill(n int) error {
+	if l.undecoded == nil || len(l.buffer) > 0 {
+		return nil
+	}
+	records, rest, err := l.undecoded.take(n)
+	if err != nil || rest >= l.fetchEnd {
+		l.undecoded = nil
+	}
+	if err == nil {
+		l.fetched(records, min(rest, l.fetchEnd))
+	}
+	return err
 }
 
 // pass moves over what nobody is shown: the end of the buffer, markers, aborted records.
@@ -91,7 +108,12 @@ func (l *lane) acknowledge(next int64, c *credit) {
 		c.bytes += l.out[n].bytes
 		n++
 	}
-	if l.out = l.out[n:]; len(l.out) == 0 {
+	if 16*n >= len(l.out) { // keeps the memory where moving the rest costs little
+		l.out = slices.Delete(l.out, 0, n)
+	} else {
+		l.out = l.out[n:]
+	}
+	if len(l.out) == 0 {
 		l.out = nil
 		l.acked = l.delivered
 	}
@@ -103,7 +125,7 @@ func (l *lane) drop(c *credit) {
 		c.records++
 		c.bytes += u.bytes
 	}
-	l.out, l.buffer = nil, nil
+	l.out, l.buffer, l.undecoded = nil, nil, nil
 	l.delivered, l.position, l.epochs = l.acked, l.acked, l.epochs.only(l.acked)
 }
 

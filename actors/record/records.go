@@ -1,7 +1,5 @@
 package record
 
-import "fmt"
-
 // Record is one record of a batch as Each hands it out. Key, Value and Headers are valid until the function returns: they alias the
 // batch, or the decoder if the batch is compressed.
 type Record struct {
@@ -51,41 +49,17 @@ func (d *Decoder) plain(b Batch) ([]byte, error) {
 // Each calls f for every record in order and stops at its first error, which it returns. d may be nil. ErrCorrupt if the records
 // cannot be read; records before the damage were handed out then. The batch's CRC is not checked: see Verify.
 func (b Batch) Each(d *Decoder, f func(Record) error) error {
-	if len(b) < HeaderSize {
-		return ErrShort
+	c, err := b.Cursor(d)
+	var r Record
+	for err == nil && c.Left() > 0 {
+		if err = c.Next(&r); err == nil {
+			err = f(r)
+		}
 	}
-	if d == nil {
-		d = &Decoder{}
-	}
-	p, err := d.plain(b)
 	if err != nil {
 		return err
 	}
-	base, baseTimestamp, appendTime := b.BaseOffset(), b.BaseTimestamp(), b.IsLogAppendTime()
-	maxTimestamp := b.MaxTimestamp()
-	for n := b.NumRecords(); n > 0; n-- {
-		body, rest, reason := nextRecord(p)
-		if reason != "" {
-			return fmt.Errorf("%w: record %d: %s", ErrCorrupt, b.NumRecords()-n, reason)
-		}
-		p = rest
-		r, reason := d.record(body)
-		if reason != "" {
-			return fmt.Errorf("%w: record %d: %s", ErrCorrupt, b.NumRecords()-n, reason)
-		}
-		r.Offset += base
-		r.Timestamp += baseTimestamp
-		if appendTime {
-			r.Timestamp = maxTimestamp
-		}
-		if err := f(r); err != nil {
-			return err
-		}
-	}
-	if len(p) != 0 {
-		return fmt.Errorf("%w: %d bytes after the last record", ErrCorrupt, len(p))
-	}
-	return nil
+	return c.End()
 }
 
 // nextRecord splits the first record's body, which follows its length, off p. reason is "" or what is wrong.

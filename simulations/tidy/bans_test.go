@@ -40,8 +40,6 @@ var grants = []struct{ where, what, why string }{
 	{"actors/record/reuse.go", "time.Now", "detects a synctest bubble; no result depends on it"},
 	{"actors/batches/gaps.go", "sync.Mutex", "franz-go's group callbacks run on its own goroutines"},
 	{"actors/mutation/on.go", "os", "reads TEST_MUTATION, only with the build tag mutate"},
-	{"actors/clienttime/restore.go", "time.After", "retries a request of franz-go, which is never simulated"},
-	{"actors/clienttime/restore.go", "select", "the retry ends with its context"},
 	{"actors/schema/codec", "sync.RWMutex", "a client library: its callers share the schema cache"},
 	{"actors/schema/codec", "time.Now", "cached failures expire"},
 	{"actors/schema/codec/retry.go", "time.Since",

@@ -124,6 +124,7 @@ func (s *subscription) unregister() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.subscriptions, s)
+	close(s.goroutine.done)
 	c.fetching.Done()
 }
 

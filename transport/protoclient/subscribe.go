@@ -80,7 +80,8 @@ func (c *Client) subscribe(s *subscription) (pid *actor.PID, err error) {
 	s.mu.Lock() // the actor must not run before it has a dispatcher, which needs its mailbox
 	defer s.mu.Unlock()
 	c.fetching.Add(1)
-	props := actor.PropsFromProducer(func() actor.Actor { return s },
+	s.goroutine = newKeptGoroutine()
+	props := actor.PropsFromProducer(func() actor.Actor { return s }, actor.WithDispatcher(s.goroutine),
 		actor.WithMailbox(func() actor.Mailbox { return s }))
 	pid = c.system.Root.SpawnPrefix(props, "troupe-subscription")
 	c.subscriptions[s] = pid

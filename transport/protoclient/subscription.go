@@ -30,6 +30,7 @@ type subscription struct {
 	mode       client.DispatchMode
 	subscriber *actor.PID    // nil if the client spawns the handlers
 	process    actor.Process // of the subscriber
+	goroutine  keptGoroutine
 	stopping   atomic.Bool
 	woken      atomic.Bool // a wake is in the mailbox
 
