@@ -33,7 +33,7 @@ func (s *sharing) disconnected(ctx *actors.Context, connection actors.PID) {
 func (s *sharing) settings() protocol.ShareSettings {
 	return protocol.ShareSettings{
 		DeliveryLimit: s.config.DeliveriesMax, DeadLetters: s.config.DeadLetters, NoRenewal: s.config.NoRenewal,
-		StopOnDataLoss: s.group.ShareStopOnDataLoss,
+		StopOnDataLoss: s.group.ShareStopOnDataLoss, KeyOrder: s.config.KeyOrder,
 	}
 }
 

@@ -39,6 +39,7 @@ type Consumption struct {
 	// A Dispatcher sets these.
 	subscribed func() []string // replaces Topics
 	startFrom  Position
+	existing   map[protocol.TopicID]int32 // the partition counts when it subscribed
 }
 
 // MembersMax bounds the actors of one consumer.

@@ -39,6 +39,7 @@ type Dispatcher struct {
 	request            uint64
 	standby, suspended bool // as last sent
 	warned             bool // that the share group has no dead-letter topic
+	warnedOfOrder      bool // or no key order
 	effects            []any
 }
 
@@ -56,6 +57,11 @@ func NewDispatcher(system *actors.System, config Dispatching) (d *Dispatcher, er
 	d.seeks = map[protocol.TopicPartition]int{}
 	c := config.Consumption
 	c.Credit, c.subscribed, c.startFrom = config.Rules.Credit, config.Topics, config.Start
+	c.existing = map[protocol.TopicID]int32{}
+	for _, name := range config.Topics() {
+		topic, _ := c.Routes.Topic(name)
+		c.existing[topic.ID] = topic.Partitions
+	}
 	c = c.withDefaults()
 	spec := Consume(c)
 	if config.Queue {
@@ -120,6 +126,10 @@ func (d *Dispatcher) acquired(m *Acquired) {
 		d.warned = true
 		d.config.Logger.Warn("the share group has no dead-letter topic, so the broker discards a record that reaches "+
 			"the delivery limit; set errors.deadletterqueue.topic.name", "limit", m.DeliveryLimit)
+	}
+	if !m.KeyOrder && d.config.Rules.Mode == dispatch.PerKey && !d.warnedOfOrder {
+		d.warnedOfOrder = true
+		d.config.Logger.Warn("records of a key can overtake each other: set share.key.order.enable on the share group")
 	}
 	grant := dispatch.Grant{Deliveries: m.Deliveries, DeliveryLimit: m.DeliveryLimit, DeadLetters: m.DeadLetters}
 	d.Acquire(protocol.Lease{Number: m.Number, Topic: m.Topic, Partition: m.Partition}, m.Records, grant)

@@ -72,8 +72,8 @@ func (c *consumer) locateAgain(ctx *actors.Context, o *owned) {
 // place begins at an offset of the group or, if that is -1, where the reader says that the partition begins or ends.
 func (c *consumer) place(ctx *actors.Context, o *owned, offset int64, epoch protocol.LeaderEpoch) {
 	o.phase, c.locateFailing = reading, trouble{}
-	if o.search == nil && offset < 0 && !o.begun && c.startFrom != (Position{}) {
-		o.search = &search{Position: c.startFrom}
+	if o.search == nil && offset < 0 && !o.begun {
+		o.search = c.firstSearch(o.tp)
 	}
 	if o.search != nil {
 		c.read(ctx, o)

@@ -39,6 +39,19 @@ type search struct {
 	belowEnd bool
 }
 
+// firstSearch says where to start without a committed offset, or nil for the default. All records of a partition that
+// is newer than the subscription are new to it, so neither Latest nor an offset applies there.
+func (c *consumer) firstSearch(tp protocol.TopicPartition) *search {
+	newer := c.existing != nil && tp.Partition >= c.existing[tp.Topic]
+	switch {
+	case newer && (c.Latest || c.startFrom.Offset > 0):
+		return &search{}
+	case c.startFrom != Position{}:
+		return &search{Position: c.startFrom}
+	}
+	return nil
+}
+
 func (c *consumer) seek(ctx *actors.Context, m seek) {
 	o := c.find(m.partition)
 	if o == nil || o.phase >= revoking || o.lease == 0 {

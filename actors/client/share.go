@@ -46,6 +46,7 @@ type Acquired struct {
 	Deliveries    int               // of each of Records, including this one
 	DeliveryLimit int               // share.delivery.count.limit
 	DeadLetters   bool              // the group has a dead-letter topic
+	KeyOrder      bool              // share.key.order.enable
 
 	actors.Unrefused // bounded by the credit
 }

@@ -103,6 +103,7 @@ func (m *shareMachine) fetched(
 			m.events = append(m.events, &Acquired{
 				Topic: topic, Partition: tp, Number: a.number, Records: records, Deliveries: int(row.Acquired[i].Count),
 				DeliveryLimit: int(got.Settings.DeliveryLimit), DeadLetters: got.Settings.DeadLetters,
+				KeyOrder: got.Settings.KeyOrder,
 			})
 		}
 	}

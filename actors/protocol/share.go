@@ -252,6 +252,7 @@ type ShareSettings struct {
 	DeadLetters    bool // the group has a dead-letter topic
 	NoRenewal      bool // locks cannot be renewed
 	StopOnDataLoss bool // OffsetOutOfRange is permanent
+	KeyOrder       bool
 }
 
 // Size implements actors.Sized.

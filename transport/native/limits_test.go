@@ -7,7 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -65,5 +69,23 @@ func TestAListenerChecksNativeRequestsLikeKafkaRequests(t *testing.T) {
 	long := a.router(&protocol.ExplainTopic{Topic: strings.Repeat("x", 1<<15)}).(*protocol.TopicExplained)
 	if long.Code != protocol.BrokerNotAvailable {
 		t.Errorf("a string that Kafka's protocol cannot carry did not close the connection: %v", long.Code)
+	}
+}
+
+func TestAWaitingFetchGetsNoRecordsAfterItsPermissionHasGone(t *testing.T) {
+	a, tp := onListener(t, troupetest.Set("authorizer.class.name", config.StandardAuthorizer),
+		troupetest.Set("allow.everyone.if.no.acl.found", "true"))
+	system, fetched := a.client.System(), make(chan any, 1)
+	m := &protocol.FetchRecords{Partition: tp, MaxBytes: 1, Deadline: system.Clock().Mono() + time.Minute}
+	system.Ask(a.client.Routes().Controller(), m, 0, func(response any, _ error) { fetched <- response })
+	a.fetch() // behind the one that waits
+	k := noError(kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...)))
+	defer k.Close()
+	onlyWrite := kadm.NewACLs().Allow("User:ANONYMOUS").AllowHosts().Topics("t").Operations(kadm.OpWrite).
+		ResourcePatternType(kadm.ACLPatternLiteral)
+	noError(kadm.NewClient(k).CreateACLs(a.ctx, onlyWrite))
+	noError(k.ProduceSync(a.ctx, &kgo.Record{Topic: "t"}).First())
+	if got := (<-fetched).(*protocol.RecordsFetched); !got.Failed() || len(got.Batches) > 0 {
+		t.Errorf("%+v", got)
 	}
 }

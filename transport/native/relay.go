@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 )
 
 // relayWait is how long the router waits for a response. By then the connection has told the client that none comes.
@@ -59,9 +60,7 @@ func (r *router) respond(ctx *actors.Context, m response) {
 	if !ok {
 		return
 	}
-	// Fetches that have waited together have all passed the quota check, so it is repeated.
-	if fetched, ok := m.(*protocol.RecordsFetched); ok && request.load != nil && request.by.overFetchQuota(ctx) &&
-		fetched.Size() > 0 {
+	if fetched, ok := m.(*protocol.RecordsFetched); ok && fetched.Size() > 0 && request.mustRepeat(ctx) {
 		m = (&protocol.FetchRecords{Offset: fetched.Offset}).Failed(protocol.ThrottlingQuotaExceeded)
 	}
 	if batches, ok := m.(actors.Sized); ok {
@@ -72,4 +71,11 @@ func (r *router) respond(ctx *actors.Context, m response) {
 	}
 	m.SetCorrelationID(request.ID)
 	ctx.Send(request.ReplyTo, m)
+}
+
+// mustRepeat reports whether a fetch has lost its permission or its quota while it waited. The client's next one is
+// then denied or delayed.
+func (request *relayed) mustRepeat(ctx *actors.Context) bool {
+	by, read := request.by, acl.Action{Operation: protocol.ACLRead, Resource: protocol.ACLTopic, Name: request.name}
+	return by.Policy != nil && !by.decide(by.Image(), read).Allowed || by.limited && by.overFetchQuota(ctx)
 }

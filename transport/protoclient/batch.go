@@ -34,10 +34,9 @@ func newBatch(s *subscription, d *client.Delivery) *Batch {
 	b := &Batch{Topic: d.Topic, Partition: d.Partition, Deliveries: d.Count, subscription: s, delivery: d}
 	b.Records = make([]Record, len(d.Records))
 	for i := range d.Records { // clipped, because an append would overwrite the next record
-		r := &d.Records[i]
-		b.Records[i] = Record{
-			r.Offset, slices.Clip(r.Key), slices.Clip(r.Value), slices.Clip(r.Headers), time.UnixMilli(r.Timestamp),
-		}
+		from, to := &d.Records[i], &b.Records[i]
+		to.Offset, to.Timestamp = from.Offset, time.UnixMilli(from.Timestamp)
+		to.Key, to.Value, to.Headers = slices.Clip(from.Key), slices.Clip(from.Value), slices.Clip(from.Headers)
 	}
 	return b
 }

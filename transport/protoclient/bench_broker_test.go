@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -19,6 +20,7 @@ import (
 // benchBroker runs in another process, so that its CPU time and memory do not count.
 type benchBroker struct {
 	kafka, native string
+	system        *actor.ActorSystem // one for all clients: each costs every garbage collection some milliseconds
 	names         int
 }
 
@@ -29,7 +31,7 @@ func startBenchBroker(b *testing.B) *benchBroker {
 		"--set", "log.durability=os")
 	must(0, dev.Start())
 	b.Cleanup(func() { _, _ = dev.Process.Kill(), dev.Wait() })
-	broker := &benchBroker{kafka: "127.0.0.1:" + port, native: "127.0.0.1:" + nativePort}
+	broker := &benchBroker{kafka: "127.0.0.1:" + port, native: "127.0.0.1:" + nativePort, system: silentSystem()}
 	must(0, broker.connect(b).Close(b.Context()))
 	return broker
 }
@@ -37,7 +39,7 @@ func startBenchBroker(b *testing.B) *benchBroker {
 func (k *benchBroker) connect(b *testing.B) *Client {
 	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
 	defer cancel()
-	c := must(Connect(ctx, silentSystem(), Config{Addresses: []string{k.native}}))
+	c := must(Connect(ctx, k.system, Config{Addresses: []string{k.native}}))
 	b.Cleanup(func() { must(0, c.Close(context.Background())) })
 	return c
 }

@@ -127,7 +127,7 @@ func BenchmarkDurable(b *testing.B) {
 			m.add(1)
 			return benchAccount{a.Balance + d.Cents, a.Deposits + 1}
 		})
-		config := instance.Config{Brokers: []string{broker.kafka}, Log: silentSystem().Logger()}
+		config := instance.Config{Brokers: []string{broker.kafka}, Log: broker.system.Logger()}
 		running := must(instance.Start(b.Context(), app, config))
 		<-m.done
 		must(0, running.Stop(b.Context()))

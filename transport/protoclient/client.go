@@ -172,7 +172,9 @@ func (c *Client) fail(sender *actor.PID, request any, err error) {
 		c.firstFailure = failure
 	}
 	c.mu.Unlock()
-	if n&(n-1) == 0 { // only powers of two, so that an outage does not flood the log
+	if _, ended := request.(Subscription); ended {
+		c.system.Logger().Error("troupe: a subscription failed", withCause(failure)...)
+	} else if n&(n-1) == 0 { // only powers of two, so that an outage does not flood the log
 		c.system.Logger().Error("troupe: a request without a sender failed", "error", failure, "failures", n)
 	}
 	c.system.EventStream.Publish(failure)

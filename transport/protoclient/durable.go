@@ -25,6 +25,8 @@ type Durable[S, M any] struct {
 	State   streams.Serde[S] // JSON, or Kafka's format of a string, bytes or a number
 	Retry   Retry
 	Timeout time.Duration // after which a call of Receive has failed; 1 min, at most 4 min
+	// Partitions is needed once the topic has grown: its count when the Group first ran. The actors stay in those.
+	Partitions int32
 }
 
 // Actor is a durable actor while it handles one message. A test can build one, call Receive, and inspect it.
@@ -69,8 +71,9 @@ func SubscribeDurable[S, M any](c *Client, d Durable[S, M]) (*actor.PID, error) 
 	h := newDurableHost(c, Subscription{Topics: []string{d.Topic.Name}, Group: d.Group, Retry: d.Retry})
 	keyed := ensemble.Keyed{
 		Group: d.Group, Topic: d.Topic.Name, Retry: d.Retry.policy(), DeadLetterTopic: d.Retry.DeadLetterTopic,
-		Handle:    func(calls []*ensemble.Call) { runCalls(calls, handle, cmp.Or(d.Timeout, time.Minute)) },
-		OnFailure: func(f client.HandlerFailure) { h.PostUserMessage(f) },
+		Partitions: d.Partitions,
+		Handle:     func(calls []*ensemble.Call) { runCalls(calls, handle, cmp.Or(d.Timeout, time.Minute)) },
+		OnFailure:  func(f client.HandlerFailure) { h.PostUserMessage(f) },
 	}
 	spec, err := ensemble.PerformKeyed(keyed, d.State, h.ensembleConfig())
 	if err != nil {
@@ -93,6 +96,8 @@ func (d *Durable[S, M]) validate() error {
 		return invalid("durable actors need a Group, a Topic with a Name, and Receive")
 	case d.Timeout < 0 || d.Timeout > durableTimeoutMax:
 		return invalid("Timeout must be from 0 to " + durableTimeoutMax.String())
+	case d.Partitions < 0:
+		return invalid("Partitions must not be negative")
 	case (d.State.Append == nil) != (d.State.Parse == nil):
 		return invalid("the State serde needs both Append and Parse")
 	case d.Topic.Partitioner != nil:

@@ -1,6 +1,7 @@
 package protoclient
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -82,6 +83,10 @@ func (h *durableHost) receive(ctx actor.Context, spec actors.Spec) {
 	case *DataLoss:
 		c.system.EventStream.Publish(m)
 	case *ensemble.TaskFailed:
+		if errors.Is(m.Err, protocol.TopicAuthorizationFailed) {
+			h.end(ctx, m.Err)
+			return
+		}
 		record := FailedRecord{Group: h.group, Topic: h.config.Topics[0], Offset: -1, Err: m.Err}
 		_, _ = fmt.Sscanf(m.Task, "0_%d", &record.Partition)
 		c.system.EventStream.Publish(&Retrying{record, taskRetryWait})

@@ -122,10 +122,14 @@ func (f *fixture) spawn(receive actor.ReceiveFunc) *actor.PID {
 	return f.root.Spawn(actor.PropsFromFunc(receive))
 }
 
+func (f *fixture) kafka() *kgo.Client {
+	k := must(kgo.NewClient(kgo.SeedBrokers(f.cluster.Bootstrap()...), kgo.Dialer(f.cluster.Dial)))
+	f.Cleanup(k.Close)
+	return k
+}
+
 // alter changes the settings of a topic or a group.
 func (f *fixture) alter(kind kmsg.ConfigResourceType, name string, settings ...string) {
-	k := must(kgo.NewClient(kgo.SeedBrokers(f.cluster.Bootstrap()...), kgo.Dialer(f.cluster.Dial)))
-	defer k.Close()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
 	for _, setting := range settings {
 		key, value, _ := strings.Cut(setting, "=")
@@ -134,6 +138,6 @@ func (f *fixture) alter(kind kmsg.ConfigResourceType, name string, settings ...s
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = append(request.Resources, resource)
-	equal(f, must(request.RequestWith(f.Context(), k)).Resources[0].ErrorCode, 0)
+	equal(f, must(request.RequestWith(f.Context(), f.kafka())).Resources[0].ErrorCode, 0)
 	settle()
 }

@@ -230,12 +230,12 @@ func (s *subscription) end(ctx actor.Context, err error) {
 	if err == nil {
 		return
 	}
-	s.logger.Error("troupe: a subscription failed", withCause(err, "topics", s.topics.names())...)
 	if s.subscriber == nil || s.draining {
 		s.client.fail(nil, s.config, err)
 		return
 	}
 	failure := &Failure{Request: s.config, Err: err}
+	s.logger.Error("troupe: a subscription failed", withCause(failure)...)
 	s.handlers.receive(ctx, failure)
 	s.client.system.EventStream.Publish(failure)
 }

@@ -18,8 +18,9 @@ const missingTopicWait = 3 * time.Second
 type topicWatch struct {
 	client   *Client
 	config   Subscription
-	pattern  *regexp.Regexp // nil: none
-	explains bool           // it asks why a topic is missing; a consumer in a group is told by its coordinator
+	pattern  *regexp.Regexp              // nil: none
+	explains bool                        // it asks why a topic is missing; a consumer in a group is told by its coordinator
+	ids      map[string]protocol.TopicID // of the topics seen so far; nil before the first check
 	checkAt  time.Duration
 	missing  map[string]int // in how many consecutive checks; "" stands for the pattern
 }
@@ -67,11 +68,35 @@ func (w *topicWatch) check(now time.Duration, logger *slog.Logger, post func(any
 			logger.Warn("troupe: a subscription waits for a topic that does not exist", "topic", name)
 		}
 	}
+	w.reportNewTopics(logger)
 	if w.staysMissing("", len(w.names()) == 0) {
 		logger.Warn("troupe: no topic matches the Pattern of a subscription", "pattern", w.config.Pattern)
 	}
 	if name := w.config.Retry.DeadLetterTopic; name != "" && w.staysMissing(name, !w.client.ensureTopic(name)) {
 		logger.Warn("troupe: the dead-letter topic does not exist, or is not authorized", "topic", name)
+	}
+}
+
+// reportNewTopics warns of topics that were recreated, and of new ones of which a queue may skip the beginning.
+func (w *topicWatch) reportNewTopics(logger *slog.Logger) {
+	first := w.ids == nil
+	if first {
+		w.ids = map[string]protocol.TopicID{}
+	}
+	for _, name := range w.names() {
+		topic, exists := w.client.cluster.Routes().Topic(name)
+		before, seen := w.ids[name]
+		if !exists || topic.ID == before {
+			continue
+		}
+		w.ids[name] = topic.ID
+		if seen {
+			logger.Warn("troupe: a topic was deleted with its unread records, and created again", "topic", name)
+		}
+		if w.config.Queue && !first {
+			logger.Warn("troupe: the queue skips the first records of a new topic, unless its group has "+
+				"share.auto.offset.reset=earliest", "topic", name)
+		}
 	}
 }
 

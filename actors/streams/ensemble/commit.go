@@ -76,6 +76,9 @@ func (t *task) commit(ctx *actors.Context) error {
 			continue
 		}
 		if changes := changesOf(t.machine.Stores()[l.store.Name]); len(changes) > 0 {
+			if t.keyed != nil {
+				t.markOrigin(&changes[len(changes)-1])
+			}
 			orders = append(orders, protocol.ProduceRecords{Topic: l.topic, Partition: t.id.partition, Records: changes, Stamped: true})
 		}
 	}
@@ -168,6 +171,9 @@ func (t *task) commitOffsets(ctx *actors.Context) {
 	}
 	var offsets []protocol.CommitOffset
 	metadata := t.part.NoteShapes(note(t.logs, t.wrote), t.changelogInfo)
+	if t.keyed != nil {
+		metadata += fmt.Sprint(" ", homesWord, t.homes())
+	}
 	for i, l := range t.lanes {
 		if at := t.positions[i]; at.offset >= 0 {
 			offsets = append(offsets, protocol.CommitOffset{

@@ -75,6 +75,9 @@ func (m *member) heard(ctx *actors.Context, a *protocol.StreamsHeartbeat) {
 		m.epoch, m.target = 0, nil
 		m.dropAll(ctx)
 		m.reconcile(ctx)
+	case m.grownError(a) != nil:
+		m.epoch = a.MemberEpoch
+		m.end(ctx, refusal(m.grownError(a)))
 	case a.Failed():
 		m.end(ctx, a.Fault)
 	default:

@@ -22,6 +22,7 @@ var errNoKey = errors.New("the record has no key, so it belongs to no actor")
 // it through the durable actors of transport/protoclient.
 type Keyed struct {
 	Group, Topic string
+	Partitions   int32 // the first so many hold the actors; 0: all
 	// Handle works on calls, each of which begins a sequence for another key. It may leave the end of any sequence
 	// undone, but finishes calls[0]. It does not touch the calls after it has returned.
 	Handle          func(calls []*Call)
@@ -76,7 +77,7 @@ func (t *task) processKeyed(r *run) {
 // and an actor must not have state in two, so such a record is passed on to the partition that Murmur2 gives.
 func (t *task) route(c *Call) {
 	in := &c.Input
-	if home := client.PartitionOf(in.Key, t.logs[0].partitions); in.Key != nil && home != t.id.partition {
+	if home := client.PartitionOf(in.Key, t.homes()); in.Key != nil && home != t.id.partition {
 		c.forward = &streams.Output{
 			Topic: in.Topic, Timestamp: in.Timestamp, Key: in.Key, Value: in.Value, Headers: in.Headers,
 			Partitioned: true, Partition: home,

@@ -193,6 +193,7 @@ func (m *member) revokeWait() time.Duration { return recordWait + 2*m.Transactio
 
 // end leaves the group if that is not done, without waiting for the answer, tells everybody, and stops.
 func (m *member) end(ctx *actors.Context, f protocol.Fault) {
+	f = m.keyed.reword(f)
 	if f.Failed() {
 		ctx.Logger().Error("streams application instance failed", "application", m.topology.Name, "code", f.Code.Name(), "reason", f.Reason)
 	}

@@ -25,6 +25,7 @@ func (t *task) restoreFetched(ctx *actors.Context, l *changelog, records []proto
 		return l.lost(l.Next)
 	}
 	l.ForgetEpochs(l.Next)
+	t.noteOrigin(records)
 	l.queued = slices.DeleteFunc(records, func(r protocol.Record) bool { return l.source && r.Offset >= l.End })
 	if l.caughtUp() || l.Dry { // a log that stays too short may have been truncated
 		l.verify(ctx, &t.reader, l.caughtUp())
@@ -62,6 +63,11 @@ func (t *task) restore(ctx *actors.Context) error {
 		}
 		if !l.source {
 			l.committed = position{l.Next, l.EpochBefore(l.Next)}
+		}
+	}
+	if t.keyed != nil {
+		if err := t.checkOrigin(); err != nil {
+			return fatal{err}
 		}
 	}
 	t.restored = true

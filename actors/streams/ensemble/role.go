@@ -82,6 +82,9 @@ func (m *member) locate(ctx *actors.Context) {
 			ask.Wanted = append(ask.Wanted, r.wanted()...)
 		}
 	}
+	if m.keyed != nil {
+		ask.Wanted = append(ask.Wanted, m.wantedForHomes()...)
+	}
 	if shard, code := m.Routes.Coordinator(m.who.GroupID); code == protocol.None && len(m.wanted) > 0 {
 		m.locating = ctx.Request(shard, ask, answerWait)
 	} else {
@@ -112,6 +115,10 @@ func (m *member) located(ctx *actors.Context, a *protocol.OffsetsFetched) {
 	m.locating = 0
 	if a.Failed() && !client.Retries(a.Code) && !client.Fences(a.Code) && a.Code != protocol.StaleMemberEpoch {
 		m.end(ctx, a.Fault)
+		return
+	}
+	if err := m.checkHomes(a.Offsets); err != nil {
+		m.end(ctx, refusal(err))
 		return
 	}
 	rows := a.Offsets
@@ -152,7 +159,11 @@ func (m *member) failed(ctx *actors.Context, id taskID, err error) {
 	if e := (*streams.RecordError)(nil); errors.As(err, &e) && e.Stack != nil {
 		args = append(args, "stack", string(e.Stack))
 	}
-	ctx.Logger().Error("task failed; its partitions are paused until it is retried (RetryAfter) or the application restarts", args...)
+	until := "it is retried (RetryAfter) or the application restarts"
+	if m.keyed != nil {
+		until = "it is retried in " + m.RetryAfter.String()
+	}
+	ctx.Logger().Error("task failed; its partitions are paused until "+until, args...)
 	if !m.Owner.IsZero() {
 		ctx.Send(m.Owner, &TaskFailed{Task: id.String(), Err: err})
 	}

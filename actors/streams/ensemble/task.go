@@ -34,7 +34,8 @@ type task struct {
 	waiting  time.Time     // for streams.Turn
 	stalled  bool          // the next record waits for a lane that should have more
 	skips    streams.SkipLog
-	calls    calls // of a Keyed application
+	calls    calls  // of a Keyed application
+	origin   origin // likewise, as restored
 
 	work                  // since the last commit
 	most    int           // records of the next one: fewer after an abort, whose reason may be its size

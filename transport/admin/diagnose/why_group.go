@@ -344,6 +344,10 @@ func (g *groupFacts) rebalancing(out *Reasons, of []incident.Incident, now time.
 		r := out.report(condition.GroupRebalancing, StatusFail, fmt.Sprintf("keeps rebalancing: %d times in %s",
 			times, now.Sub(since).Round(time.Second)), next, seen...)
 		r.Since = &since
+	case g.later.State == "NotReady":
+		out.report(condition.GroupRebalancing, StatusWarn,
+			"is not ready: a topic of the application is missing, or has the wrong partition count",
+			"the application's log names the topic; do not delete the offsets of an application with state", seen...)
 	case g.later.State != "Stable":
 		out.report(condition.GroupRebalancing, StatusWarn,
 			"is rebalancing ("+g.later.State+"); meanwhile members of classic groups read nothing", next, seen...)

@@ -1,0 +1,91 @@
+package protoclient
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+func (f *fixture) grow(topic string, partitions int) {
+	must(0, must(kadm.NewClient(f.kafka()).UpdatePartitions(f.Context(), partitions, topic)).Error())
+	time.Sleep(time.Millisecond)
+}
+
+func (f *fixture) recreate(topic string) {
+	must(kadm.NewClient(f.kafka()).DeleteTopic(f.Context(), topic))
+	f.cluster.CreateTopic(topic, 1)
+	time.Sleep(time.Millisecond)
+}
+
+// refused expects a subscription to fail with advice, and connects again.
+func (f *fixture) refused(advice string) {
+	f.Helper()
+	settle()
+	if err := f.client.Close(f.Context()); err == nil || !strings.Contains(err.Error(), advice) {
+		f.Fatalf("got %v, want %q", err, advice)
+	}
+	f.connect(f.cluster.Peers()...)
+}
+
+func TestLatestMissesNothingOfNewPartitionsAndRecreatedTopics(t *testing.T) {
+	for _, name := range []string{"", "g"} {
+		simulate(t, func(f *fixture) {
+			f.fill("a")
+			s := f.subscribe(Subscription{Topics: []string{"in"}, Group: name, Latest: true}, ack)
+			settle()
+			f.grow("in", 2)
+			f.put("in", 1, "b")
+			f.expect(s, "b")
+			f.recreate("in")
+			f.fill("c")
+			f.expect(s, "bc")
+		})
+	}
+}
+
+func TestDurableActorsRefuseStateWithoutOffsetsAndOffsetsWithoutState(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		admin := kadm.NewClient(f.kafka())
+		start := func() { must(SubscribeDurable(f.client, collector(healthy))) }
+		f.put("in", 0, "a1 a2")
+		start()
+		settle()
+		f.reconnect()
+		must(admin.DeleteGroup(f.Context(), "d"))
+		f.put("in", 0, "a3")
+		start()
+		f.refused("troupe group seek d --topic in:0 --to 2")
+		must(0, admin.CommitAllOffsets(f.Context(), "d", kadm.Offsets{"in": {0: {At: 2, LeaderEpoch: -1}}}))
+		start()
+		settle()
+		f.reconnect()
+		f.recreate("in") // which deletes the offsets too, but repeats no record
+		f.put("in", 0, "a4")
+		start()
+		equal(f, values(f.read("out")), "a1 a1+a2 a1+a2+a3 a1+a2+a3+a4")
+		f.reconnect()
+		must(admin.DeleteTopic(f.Context(), "d-state-changelog"))
+		start()
+		f.refused("restore that topic")
+	})
+}
+
+func TestDurableActorsKeepTheirStateWhenTheirTopicGrows(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		d := collector(healthy)
+		f.put("in", 0, "a1 b1 c1")
+		must(SubscribeDurable(f.client, d))
+		settle()
+		f.grow("in", 7)
+		f.refused("Durable.Partitions to 1")
+		f.put("in", 5, "a2 b2 c2")
+		f.grow("d-state-changelog", 7)
+		must(SubscribeDurable(f.client, d))
+		f.refused("Durable.Partitions to 1")
+		d.Partitions = 1
+		must(SubscribeDurable(f.client, d))
+		equal(f, values(f.read("out")), "a1 b1 c1 a1+a2 b1+b2 c1+c2")
+	})
+}
