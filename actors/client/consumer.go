@@ -47,7 +47,7 @@ const MembersMax = 1024
 
 const (
 	// deliverMax bounds the records of one Delivered, so that partitions of one actor take turns.
-	deliverMax = 128
+	deliverMax = dispatch.FullBatch
 	// fetchWait is how long a read waits for news.
 	fetchWait = 5 * time.Second
 	// answerGrace is how much later than its deadline the answer to a read or an append may come.
@@ -96,6 +96,7 @@ type consumer struct {
 	leaving  bool
 	over     bool
 	standby  bool
+	spare    spareBatches
 	askers   []*protocol.StopConsuming // at most askersMax
 
 	// Membership.
@@ -182,6 +183,8 @@ func (c *consumer) Receive(ctx *actors.Context, msg any) {
 		c.acknowledged(ctx, m)
 	case dispatch.Progress:
 		c.progressed(ctx, m)
+	case dispatch.Spent:
+		c.spare.put(m)
 	case seek:
 		c.seek(ctx, m)
 		ctx.Send(c.Members[0], sought(m.partition))

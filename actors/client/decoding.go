@@ -16,7 +16,8 @@ type decoding struct {
 	aborted  []protocol.AbortedTransaction
 	open     []protocol.ProducerID // of aborted transactions whose marker is still to come
 	cursor   record.Cursor
-	estimate int // of the records that are left
+	estimate int  // of the records that are left
+	full     bool // take has stopped at decodedMax, and leaves the rest to another fetch
 }
 
 // newDecoding checks that batches has only whole batches.
@@ -37,8 +38,8 @@ func newDecoding(batches []byte, from int64, aborted []protocol.AbortedTransacti
 }
 
 // take returns up to n records, and fewer once they have decodedMax bytes. rest is the offset from which records are
-// left, or math.MaxInt64.
-func (d *decoding) take(n int) (out []protocol.Record, rest int64, err error) {
+// left, or math.MaxInt64. out is empty, and its capacity is zeroed.
+func (d *decoding) take(out []protocol.Record, n int) (_ []protocol.Record, rest int64, err error) {
 	const reservedMax = 1 << 16
 	out = slices.Grow(out, max(0, min(n, d.estimate, reservedMax)))
 	for bytes := 0; ; {
@@ -58,7 +59,8 @@ func (d *decoding) take(n int) (out []protocol.Record, rest int64, err error) {
 		if b == nil {
 			return out, math.MaxInt64, nil
 		}
-		if len(out) == n || bytes >= decodedMax {
+		d.full = bytes >= decodedMax
+		if len(out) == n || d.full {
 			return out, b.BaseOffset(), nil
 		}
 		d.batches = d.batches[len(b):]
@@ -76,8 +78,9 @@ func (d *decoding) appendNext(out []protocol.Record, bytes *int) ([]protocol.Rec
 		return out, err
 	}
 	d.from = r.Offset + 1
-	out = append(out, protocol.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value})
-	added := &out[len(out)-1]
+	out = slices.Grow(out, 1)[:len(out)+1]
+	added := &out[len(out)-1] // filled in place, which is cheaper than a copy
+	added.Offset, added.Timestamp, added.Key, added.Value = r.Offset, r.Timestamp, r.Key, r.Value
 	for _, h := range r.Headers {
 		added.Headers = append(added.Headers, protocol.RecordHeader{Key: h.Key, Value: h.Value})
 	}
@@ -106,4 +109,29 @@ func (d *decoding) visibleBatch() record.Batch {
 		d.batches = d.batches[len(b):]
 	}
 	return nil
+}
+
+// spareBatches is zeroed memory for deliverMax records each.
+type spareBatches [][]protocol.Record
+
+func (s *spareBatches) put(records []protocol.Record) {
+	const most = 16
+	if len(*s) < most {
+		clear(records)
+		*s = append(*s, records[:0])
+	}
+}
+
+// get returns nil for a few records.
+func (s *spareBatches) get(records int) (memory []protocol.Record) {
+	last := len(*s) - 1
+	switch {
+	case records < deliverMax/4:
+	case last < 0:
+		memory = make([]protocol.Record, 0, deliverMax)
+	default:
+		memory = (*s)[last]
+		*s = slices.Delete(*s, last, last+1)
+	}
+	return memory
 }

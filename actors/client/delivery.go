@@ -113,7 +113,10 @@ func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFet
 
 // refill reports false if the consumer has ended.
 func (c *consumer) refill(ctx *actors.Context, o *owned, n int) bool {
-	if err := o.refill(n); err != nil && !c.over {
+	if o.undecoded == nil || len(o.buffer) > 0 {
+		return !c.over
+	}
+	if err := o.refill(c.spare.get(min(n, o.undecoded.estimate)), n); err != nil && !c.over {
 		c.unreadable(ctx, o, protocol.CorruptMessage, err.Error())
 	}
 	return !c.over

@@ -144,7 +144,7 @@ func (d *Dispatcher) Poll(now time.Duration) []any {
 	rest := d.effects[:0]
 	for _, effect := range d.effects {
 		switch e := effect.(type) {
-		case dispatch.Progress:
+		case dispatch.Progress, dispatch.Spent:
 			d.system.Send(d.consumer, effect)
 		case dispatch.Settlement:
 			d.system.Send(d.consumer, &Settle{Number: e.Number, First: e.First, Last: e.Last, Type: e.Type})

@@ -30,6 +30,16 @@ func (h history) before(offset int64) protocol.LeaderEpoch {
 // only forgets all but the record before offset.
 func (h history) only(offset int64) history { return history{{h.before(offset), offset}} }
 
+// upTo forgets the records from end on.
+func (h history) upTo(end int64) history {
+	for i, e := range h {
+		if e.end >= end {
+			return append(h[:i], epochEnd{e.epoch, end})
+		}
+	}
+	return h
+}
+
 // read adds what a read brought before next, which decode has checked, and forgets what is of no use from acked on.
 func (h history) read(m *protocol.RecordsFetched, acked, next int64) history {
 	for len(h) > 0 && h[0].end < acked {

@@ -18,7 +18,7 @@ func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (
 	if err != nil {
 		return nil, 0, err
 	}
-	return d.take(math.MaxInt)
+	return d.take(nil, math.MaxInt)
 }
 
 // Decode returns the records of a successful fetch as a consumer sees them, and the offset of the next fetch.

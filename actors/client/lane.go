@@ -48,12 +48,12 @@ func (l *lane) fetched(records []protocol.Record, next int64) {
 	l.pass()
 }
 
-// refill decodes up to n more records of the last fetch, if the buffer is empty.
-func (l *lane) refill(n int) error {
-	if l.undecoded == nil || len(l.buffer) > 0 {
-		return nil
+// refill decodes up to n more records of the last fetch into the empty buffer, which takes the given memory.
+func (l *lane) refill(memory []protocol.Record, n int) error {
+	records, rest, err := l.undecoded.take(memory, n)
+	if l.undecoded.full {
+		l.epochs, l.fetchEnd = l.epochs.upTo(rest), rest
 	}
-	records, rest, err := l.undecoded.take(n)
 	if err != nil || rest >= l.fetchEnd {
 		l.undecoded = nil
 	}
@@ -87,7 +87,11 @@ func (l *lane) deliver(c *credit, most int) (records []protocol.Record, next int
 	if n == 0 {
 		return nil, l.delivered
 	}
-	records, l.buffer = l.buffer[:n:n], l.buffer[n:]
+	if n == len(l.buffer) { // the receiver gets the capacity too
+		records, l.buffer = l.buffer, nil
+	} else {
+		records, l.buffer = l.buffer[:n:n], l.buffer[n:]
+	}
 	l.delivered = records[n-1].Offset + 1
 	if len(l.buffer) == 0 {
 		l.delivered = l.position

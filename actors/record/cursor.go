@@ -29,7 +29,7 @@ func (c *Cursor) Left() int { return int(c.left) }
 func (c *Cursor) Next(r *Record) error {
 	body, rest, reason := nextRecord(c.rest)
 	if reason == "" {
-		*r, reason = c.decoder.record(body)
+		reason = c.decoder.readInto(r, body)
 	}
 	if reason != "" {
 		return fmt.Errorf("%w: record %d: %s", ErrCorrupt, c.batch.NumRecords()-c.left, reason)

@@ -75,13 +75,13 @@ func nextRecord(p []byte) (body, rest []byte, reason string) {
 	return p[i:end], p[end:], ""
 }
 
-// record reads one record; Offset and Timestamp are still deltas.
-func (d *Decoder) record(b []byte) (r Record, reason string) {
+// readInto reads one record; Offset and Timestamp are still deltas.
+func (d *Decoder) readInto(r *Record, b []byte) (reason string) {
 	var f fields
 	if reason = f.read(b); reason != "" {
-		return r, reason
+		return reason
 	}
-	r = Record{Offset: int64(f.offsetDelta), Timestamp: f.timestampDelta}
+	r.Offset, r.Timestamp, r.Headers = int64(f.offsetDelta), f.timestampDelta, nil
 	r.Key, r.Value = slice(b, f.keyAt, f.keyLen), slice(b, f.valueAt, f.valueLen)
 	d.headers = d.headers[:0]
 	i := f.headersAt
@@ -95,7 +95,7 @@ func (d *Decoder) record(b []byte) (r Record, reason string) {
 	if len(d.headers) > 0 {
 		r.Headers = d.headers
 	}
-	return r, ""
+	return ""
 }
 
 func slice(b []byte, at int, size int32) []byte {

@@ -1,10 +1,12 @@
 package protoclient
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -87,5 +89,43 @@ func TestDurableActorsKeepTheirStateWhenTheirTopicGrows(t *testing.T) {
 		d.Partitions = 1
 		must(SubscribeDurable(f.client, d))
 		equal(f, values(f.read("out")), "a1 b1 c1 a1+a2 b1+b2 c1+c2")
+	})
+}
+
+// Long reads reuse the memory of batches, and must not fragment them.
+func TestALongReadWithFailuresKeepsItsRecordsAndItsBatchSize(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		const records = 40_000
+		value := func(offset int64) string { return fmt.Sprintf("%0500d", offset) }
+		producer := must(f.client.NewProducer(ProducerConfig{}))
+		for i := range int64(records) {
+			m := &Produce{Topic: "in", Value: []byte(value(i)), Headers: make([]Header, i%3)}
+			f.root.Send(producer, m)
+		}
+		settle()
+		var done journal[*Batch]
+		f.subscribe(consuming("in"), func(_ actor.Context, b *Batch) {
+			time.Sleep(time.Millisecond)
+			if first := b.Records[0].Offset; b.Deliveries == 1 && first/128 == 100 {
+				b.Nack(nil, 0)
+				return
+			}
+			done.add(b)
+			b.Ack()
+		})
+		settle()
+		next, batches := int64(0), 0
+		for _, b := range done.all() {
+			b.Nack(nil, 0) // too late
+			if b.Deliveries == 1 {
+				batches++
+			}
+			for _, r := range b.Records {
+				equal(f, r.Offset == next && string(r.Value) == value(next) && len(r.Headers) == int(next%3), true)
+				next++
+			}
+		}
+		equal(f, next, records)
+		equal(f, max(batches, records/60), records/60)
 	})
 }

@@ -15,9 +15,9 @@ var ErrAckTimeout = errors.New("not acknowledged within AckTimeout")
 type Delivery struct {
 	Topic     string
 	Partition int32
-	Records   []protocol.Record
-	Count     int    // 1 for the first delivery
-	Sequence  uint64 // grows with each delivery of the machine
+	Records   []protocol.Record // may be nil once they are acknowledged and the handler has returned
+	Count     int               // 1 for the first delivery
+	Sequence  uint64            // grows with each delivery of the machine
 	// Handler identifies a replaceable handler for Crashed and Suspect. The caller sets it.
 	Handler any
 
@@ -52,6 +52,7 @@ func (m *Machine) deliver(now time.Duration, j *job, count int) {
 	j.chain.remove(j)
 	j.state, j.delivery, j.chain.last = delivered, d, d
 	s.deliveredTo = max(s.deliveredTo, j.end)
+	j.sent++
 	m.running++
 	d.element = m.deliveries.PushBack(d)
 	m.emit(d)
@@ -97,6 +98,7 @@ func (m *Machine) retire(d *Delivery) {
 	if d.element != nil && !d.running && !d.Open() {
 		m.deliveries.Remove(d.element)
 		d.element, d.suspect = nil, false
+		m.spend(d)
 	}
 }
 

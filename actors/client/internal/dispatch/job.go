@@ -27,6 +27,7 @@ type job struct {
 	behind     Amount // finished between it and next
 
 	state    jobState
+	sent     int       // deliveries
 	delivery *Delivery // the latest
 	claim    *Claim
 	pieces   []*job // one per record, after isolate

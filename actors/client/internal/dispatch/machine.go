@@ -79,6 +79,7 @@ type Machine struct {
 
 	draining bool
 	byOffset bool // see DeliverByOffset
+	spent    []*Delivery
 	effects  []any
 }
 
@@ -95,8 +96,9 @@ func New(c Config) *Machine {
 }
 
 // Poll does what is due and appends the effects since the last call to out: *Delivery, Progress, Settlement,
-// Commit, DeadLetter, Failure, Hung and Unblocked.
+// Commit, DeadLetter, Failure, Hung, Unblocked and Spent.
 func (m *Machine) Poll(now time.Duration, out []any) []any {
+	m.recycle()
 	m.expire(now)
 	m.resolveSuspicion(now)
 	m.wakeSleepers(now)

@@ -97,10 +97,12 @@ func (m *Machine) cut(s *source, records []protocol.Record, next int64) {
 			n = sameKey(records[:n])
 		}
 		j := &job{source: s, records: records[:n:n], end: next, chain: m.chainOf(s, records[0].Key)}
-		records = records[n:]
-		if len(records) > 0 {
-			j.end = records[0].Offset
+		if n < len(records) {
+			j.end = records[n].Offset
+		} else {
+			j.records = records // with their capacity
 		}
+		records = records[n:]
 		s.insert(j, s.last)
 		m.enqueue(j)
 	}
@@ -116,7 +118,7 @@ func (m *Machine) merge(s *source, records []protocol.Record) bool {
 	if j.state != waiting || j.end < s.acknowledgedTo || len(j.records)+len(records) > m.config.BatchRecords {
 		return false
 	}
-	j.records, j.end = slices.Concat(j.records, records), s.end
+	j.records, j.end = append(j.records, records...), s.end
 	return true
 }
 
