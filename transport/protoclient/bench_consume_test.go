@@ -17,9 +17,19 @@ import (
 	"github.com/troupe-broker/troupe/actors/streams/instance"
 )
 
+// inspect is the least that a consumer does with a record.
+func inspect(key []byte) {
+	if key[0] != 'k' {
+		panic("a wrong key")
+	}
+}
+
 func counting(m *meter, work time.Duration) *actor.Props {
 	return actor.PropsFromFunc(onBatch(func(_ actor.Context, b *Batch) {
 		time.Sleep(work)
+		for i := range b.Records {
+			inspect(b.Records[i].Key)
+		}
 		b.Ack()
 		m.add(len(b.Records))
 	}))
@@ -34,7 +44,9 @@ func BenchmarkConsume(b *testing.B) {
 		m := newMeter(records)
 		c := broker.franz(b, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(broker.newName()))
 		for more := true; more; {
-			more = m.add(c.PollFetches(b.Context()).NumRecords())
+			fetches := c.PollFetches(b.Context())
+			fetches.EachRecord(func(r *kgo.Record) { inspect(r.Key) })
+			more = m.add(fetches.NumRecords())
 		}
 		m.report(b)
 	})

@@ -16,8 +16,8 @@ import (
 // taskRetryWait is the pause before a partition is restored again after a failure that no record has caused.
 const taskRetryWait = 10 * time.Second
 
-// durableFetchBytes is small because a short record takes several times its size while it waits.
-const durableFetchBytes = 256 << 10
+// These are small because a short record takes many times its size until it is committed.
+const durableFetchBytes, durableCommitRecords = 128 << 10, 4000
 
 // durableHost is the actor that stands for an ensemble of durable actors in the application's system.
 type durableHost struct {
@@ -40,7 +40,8 @@ func newDurableHost(c *Client, config Subscription) *durableHost {
 func (h *durableHost) ensembleConfig() ensemble.Config {
 	return ensemble.Config{
 		Routes: h.client.cluster.Routes(), Owner: h.edge, ClientID: h.client.memberName(nil), RetryAfter: taskRetryWait,
-		FetchBytes: durableFetchBytes, OnDataLoss: func(loss DataLoss) { h.PostUserMessage(&loss) },
+		FetchBytes: durableFetchBytes, CommitRecords: durableCommitRecords,
+		OnDataLoss: func(loss DataLoss) { h.PostUserMessage(&loss) },
 	}
 }
 

@@ -1,6 +1,7 @@
 package ensemble
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/client"
@@ -20,6 +21,7 @@ type Call struct {
 	failures  int             // that count towards the limit of deliveries
 	retryAt   time.Duration   // 0 until the run in which it failed has ended
 	forward   *streams.Output // its result, if the key belongs to another partition
+	changed   bool            // State differs from Before
 	oversized bool            // its full dead letter was rejected
 }
 
@@ -43,6 +45,7 @@ const (
 // Finish takes the result, and returns the next call of the key, or nil.
 func (c *Call) Finish(r Result) *Call {
 	c.Result, c.status = r, handled
+	c.changed = (r.State == nil) != (c.Before == nil) || !bytes.Equal(r.State, c.Before)
 	if r.Failure.Cause != nil || c.next == nil {
 		return nil
 	}
@@ -81,15 +84,20 @@ func (c *Call) failure() client.HandlerFailure {
 // Invariant: a call has a result only if all earlier ones of its key have succeeded or are exhausted.
 type calls struct {
 	waiting []*Call
-	taken   *Call // last
+	first   *Call  // a copy of the first in the next transaction
+	memory  []Call // reused while none waits
 }
 
 // extend adds calls for new records, up to runRecords in all.
 func (w *calls) extend(records []streams.Input, prepare func(*Call)) {
 	records = records[len(w.waiting):min(len(records), runRecords)]
-	added := make([]Call, len(records))
-	for i := range added {
-		c := &added[i]
+	if len(w.waiting) > 0 || cap(w.memory) < len(records) {
+		w.memory = make([]Call, len(records))
+	}
+	clear(w.memory)
+	w.memory = w.memory[:len(records)]
+	for i := range w.memory {
+		c := &w.memory[i]
 		c.Input, c.Deliveries = records[i], 1
 		prepare(c)
 		w.waiting = append(w.waiting, c)
@@ -145,9 +153,9 @@ func (w *calls) take() *Call {
 	if len(w.waiting) == 0 || w.waiting[0].status != succeeded && w.waiting[0].status != exhausted {
 		return nil
 	}
-	w.taken = w.waiting[0]
+	c := w.waiting[0]
 	w.waiting[0], w.waiting = nil, w.waiting[1:]
-	return w.taken
+	return c
 }
 
 // schedule starts the backoff of new failures, and returns the time before which nothing can be done.

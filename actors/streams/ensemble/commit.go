@@ -25,7 +25,8 @@ type work struct {
 	wrote        *client.Written // the producer's last request for its offsets
 	unanswered   bool            // that request
 
-	letters []client.HandlerFailure // the dead letters of a Keyed application
+	letters     []client.HandlerFailure // the dead letters of a Keyed application
+	changedKeys [][]byte                // of its store, each once
 }
 
 // keep takes the results of a call of the streams.Task, and returns its error.
@@ -75,10 +76,13 @@ func (t *task) commit(ctx *actors.Context) error {
 		if l.source {
 			continue
 		}
-		if changes := changesOf(t.machine.Stores()[l.store.Name]); len(changes) > 0 {
-			if t.keyed != nil {
-				t.markOrigin(&changes[len(changes)-1])
-			}
+		var changes []protocol.Record
+		if t.keyed != nil {
+			changes = t.keyedChanges(ctx.Now())
+		} else {
+			changes = changesOf(t.machine.Stores()[l.store.Name])
+		}
+		if len(changes) > 0 {
 			orders = append(orders, protocol.ProduceRecords{Topic: l.topic, Partition: t.id.partition, Records: changes, Stamped: true})
 		}
 	}
@@ -223,14 +227,14 @@ func (t *task) aborted(ctx *actors.Context, f protocol.Fault, steps int) error {
 	for _, l := range t.lanes {
 		l.rewind()
 	}
-	last := t.calls.taken
+	first := t.calls.first
 	t.calls = calls{}
 	t.rest, t.stalled = ctx.Mono()+retryWait, false
 	switch f.Code {
 	case protocol.ThrottlingQuotaExceeded:
 		t.most = max(1, steps/2)
 	case protocol.MessageTooLarge, protocol.InvalidRecord, protocol.InvalidTimestamp:
-		if t.keyed != nil && t.keyedRejected(ctx.Mono(), f, steps, last) {
+		if t.keyed != nil && t.keyedRejected(ctx.Mono(), f, steps, first) {
 			return nil
 		}
 		if handles {

@@ -1,7 +1,6 @@
 package ensemble
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -53,8 +52,10 @@ func (t *task) processKeyed(r *run) {
 	l, store := t.lanes[0], t.machine.Stores()[keyedStore]
 	t.calls.extend(l.waiting(), t.route)
 	stored := func(key []byte) []byte {
-		row, _ := store.Get(key)
-		return row.Value
+		if row, exists := store.Get(key); exists {
+			return nonNil(row.Value)
+		}
+		return nil
 	}
 	if first := t.calls.plan(r.mono, stored); len(first) > 0 {
 		t.keyed.Handle(first)
@@ -69,7 +70,7 @@ func (t *task) processKeyed(r *run) {
 		if c == nil {
 			break
 		}
-		t.applyCall(r, c, stored(c.Input.Key))
+		t.applyCall(r, c)
 	}
 }
 
@@ -95,11 +96,14 @@ func (t *task) judge(c *Call) {
 	}
 }
 
-func (t *task) applyCall(r *run, c *Call, before []byte) {
+func (t *task) applyCall(r *run, c *Call) {
 	in, store := t.lanes[0].take(), t.machine.Stores()[keyedStore]
+	if t.steps == 0 {
+		t.calls.first = new(*c)
+	}
 	t.steps++
 	t.bytes += weigh(in.Key, in.Value, in.Headers)
-	out := c.Output
+	out, pending := c.Output, store.Pending()
 	switch {
 	case c.status == exhausted:
 		failure := c.failure()
@@ -111,31 +115,58 @@ func (t *task) applyCall(r *run, c *Call, before []byte) {
 			Topic: o.Topic, Timestamp: r.now.UnixMilli(), Key: o.Key, Value: o.Value, Headers: o.Headers,
 			PartitionBy: o.Key,
 		}}
-	case c.State == nil && before != nil:
+	case !c.changed:
+	case c.State == nil:
 		store.Delete(in.Key, r.now.UnixMilli())
-	case c.State != nil && (before == nil || !bytes.Equal(c.State, before)):
+	default:
 		store.Set(in.Key, c.State, r.now.UnixMilli())
+	}
+	if store.Pending() > pending {
+		t.changedKeys = append(t.changedKeys, in.Key)
 	}
 	_ = t.keep(out, nil)
 }
 
+// keyedChanges is changesOf without sorting and copying.
+func (t *task) keyedChanges(now time.Time) []protocol.Record {
+	changes, store := make([]protocol.Record, len(t.changedKeys)), t.machine.Stores()[keyedStore]
+	for i, key := range t.changedKeys {
+		changes[i] = protocol.Record{Timestamp: now.UnixMilli(), Key: key}
+		if row, exists := store.Get(key); exists {
+			changes[i].Value = nonNil(row.Value)
+		}
+	}
+	if len(changes) > 0 {
+		t.markOrigin(&changes[len(changes)-1])
+	}
+	return changes
+}
+
+// nonNil keeps an empty state from being taken for none.
+func nonNil(state []byte) []byte {
+	if state == nil {
+		return []byte{}
+	}
+	return state
+}
+
 // keyedRejected looks for the record whose state or output the broker has rejected, by halving the transactions, and
 // fails its call. It reports false if the task must fail instead, because not even a dead letter can be written.
-func (t *task) keyedRejected(now time.Duration, f protocol.Fault, steps int, last *Call) bool {
+func (t *task) keyedRejected(now time.Duration, f protocol.Fault, steps int, only *Call) bool {
 	t.most, t.rest = max(1, steps/2), 0
 	switch {
 	case steps > 1:
 		return true
-	case steps == 0 || last == nil || last.oversized:
+	case steps == 0 || only == nil || only.oversized:
 		return false
-	case last.status == exhausted:
-		last.oversized = true
+	case only.status == exhausted:
+		only.oversized = true
 	default:
 		cause := fmt.Errorf("the broker rejected the actor's state or output: %w", client.ErrorOf(f))
-		last.Finish(Result{Failure: client.Outcome{Blame: client.BlameFailed, Cause: cause}})
-		t.judge(last)
+		only.Finish(Result{Failure: client.Outcome{Blame: client.BlameFailed, Cause: cause}})
+		t.judge(only)
 	}
-	t.calls.waiting = []*Call{last}
+	t.calls.waiting = []*Call{only}
 	t.rest = t.calls.schedule(now, t.keyed.Retry)
 	return true
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // bucketBytes is the average size at which the buckets of a packed store double, unless each row has its own.
-const bucketBytes = 512
+const bucketBytes = 256
 
 // packed is the state.Backend of a Keyed application: one key-value store in memory, without timestamps. A row costs
 // about ten bytes beside its key and value, where state.Memory needs over a hundred and three pointers.
