@@ -148,6 +148,8 @@ func (d *Dispatcher) Poll(now time.Duration) []any {
 			d.system.Send(d.consumer, effect)
 		case dispatch.Settlement:
 			d.system.Send(d.consumer, &Settle{Number: e.Number, First: e.First, Last: e.Last, Type: e.Type})
+		case dispatch.Abandoned:
+			d.config.Logger.Warn(abandonedWarning, "topic", e.Topic, "partition", e.Partition.Partition)
 		case dispatch.Commit:
 			d.send(e.Producer, &protocol.Transact{Done: []*protocol.Delivered{e.Input}}, e)
 		case dispatch.DeadLetter:

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client/internal/dispatch"
@@ -265,6 +266,9 @@ func (c *consumer) revoke(ctx *actors.Context, o *owned) {
 // expire waits no longer for an actor's acknowledgements.
 func (c *consumer) expire(ctx *actors.Context, o *owned) {
 	if o.phase == revoking {
+		if len(o.out) > 0 {
+			ctx.Logger().Warn(abandonedWarning, "group", c.Group, "topic", o.topic, "partition", o.tp.Partition)
+		}
 		c.endRefund(o)
 		o.drop(c.creditOf(o))
 		c.settle(ctx, o)
@@ -277,6 +281,10 @@ func (c *consumer) settle(ctx *actors.Context, o *owned) {
 	switch {
 	case o.phase != revoking || len(o.out) > 0:
 	case o.dirty():
+		if o.deadline-ctx.Mono() > time.Minute { // a long RevokeWait is for actors, not for a commit that keeps failing
+			o.deadline = ctx.Mono()
+			ctx.After(3*commitGrace, giveUpDue{o})
+		}
 		c.commit(ctx)
 	default:
 		c.release(ctx, o, false)

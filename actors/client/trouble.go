@@ -10,6 +10,8 @@ import (
 // troubleWait is how long a request is retried before a warning, and the time between warnings.
 const troubleWait = 30 * time.Second
 
+const abandonedWarning = "a rebalance waits no longer for unacknowledged records; their next owner repeats them"
+
 // trouble is a series of failures of one kind of request. The zero value is none.
 type trouble struct{ warnAt time.Duration }
 

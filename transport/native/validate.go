@@ -38,7 +38,7 @@ func invalidRequest(request any) string {
 func invalidStreamsHeartbeat(m *protocol.HeartbeatStreams) string {
 	const pausingEpoch = -2
 	joins := m.MemberEpoch == 0
-	forbidden := func(topic string) bool { return protocol.IsInternal(topic) || protocol.CheckTopicName(topic).Failed() }
+	forbidden := func(name string) bool { return protocol.IsInternal(name) || protocol.CheckTopicName(name).Failed() }
 	switch {
 	case strings.TrimSpace(m.GroupID) == "" || strings.TrimSpace(m.MemberID) == "" || m.MemberEpoch < pausingEpoch:
 		return "the group, member ID or member epoch is invalid"

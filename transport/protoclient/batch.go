@@ -55,7 +55,7 @@ func (b *Batch) Nack(cause error, delay time.Duration) {
 	b.update(func(d *client.Dispatcher, now time.Duration) { d.Nack(now, b.delivery, outcome) })
 }
 
-// InProgress restarts the batch's AckTimeout, and makes Close wait for it.
+// InProgress restarts the batch's AckTimeout, and makes Close and rebalances wait for it.
 func (b *Batch) InProgress() {
 	b.update(func(d *client.Dispatcher, now time.Duration) { d.InProgress(now, b.delivery) })
 }

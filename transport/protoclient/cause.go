@@ -21,6 +21,11 @@ var (
 // ErrAckTimeout is the cause of a delivery that had no outcome in time.
 var ErrAckTimeout = client.ErrAckTimeout
 
+// blameless wraps ErrUnavailable without its text.
+type blameless struct{ error }
+
+func (b blameless) Unwrap() []error { return []error{b.error, ErrUnavailable} }
+
 func outcomeOf(cause error) client.Outcome {
 	outcome := client.Outcome{Blame: client.BlameFailed, Cause: cause}
 	switch {

@@ -147,8 +147,12 @@ func (s Subscription) rules(mode client.DispatchMode) client.DispatchRules {
 	if s.Queue && !mode.Replaceable() {
 		credit = 32 // other members cannot work on what this one holds
 	}
+	revokeWait := 30 * time.Second
+	if mode.Replaceable() { // or the next owner's actor for a slow key would run beside this one's
+		revokeWait = max(revokeWait, s.AckTimeout)
+	}
 	return client.DispatchRules{
 		Mode: mode, BatchRecords: min(cmp.Or(s.BatchRecords, batch), batchRecordsMax), Credit: cmp.Or(s.Credit, credit),
-		AckTimeout: s.AckTimeout, Retry: s.Retry.policy(),
+		AckTimeout: s.AckTimeout, RevokeWait: revokeWait, Retry: s.Retry.policy(),
 	}
 }

@@ -22,7 +22,7 @@ type Durable[S, M any] struct {
 	// repeat. Receive is called concurrently for different keys.
 	Receive func(a *Actor[S], message M) error
 
-	State   streams.Serde[S] // JSON, or Kafka's format of a string, bytes or a number
+	State   streams.Serde[S] // JSON; a string or bytes are stored as they are
 	Retry   Retry
 	Timeout time.Duration // after which a call of Receive has failed; 1 min, at most 4 min
 	// Partitions is needed once the topic has grown: its count when the Group first ran. The actors stay in those.
@@ -59,6 +59,12 @@ const durableTimeoutMax = 4 * time.Minute
 func SubscribeDurable[S, M any](c *Client, d Durable[S, M]) (*actor.PID, error) {
 	if err := d.validate(); err != nil {
 		return nil, err
+	}
+	switch any(*new(S)).(type) {
+	case int, int32, int64, float64: // in binary, a changed type would parse as another number
+		if d.State.Append == nil {
+			d.State = streams.JSON[S]()
+		}
 	}
 	d.State, d.Topic.Key, d.Topic.Value = orDefault(d.State), orDefault(d.Topic.Key), orDefault(d.Topic.Value)
 	handle := func(call *ensemble.Call) ensemble.Result {
@@ -128,7 +134,7 @@ func (d *Durable[S, M]) call(c *Client, call *ensemble.Call) (result ensemble.Re
 		a.State, err = d.State.Parse(call.Before)
 	}
 	if err != nil {
-		return result, fmt.Errorf("%w: the stored state is not a valid %T: %w", ErrUnavailable, a.State, err)
+		return result, blameless{fmt.Errorf("the stored state is not a valid %T: %w", a.State, err)}
 	}
 	if err := d.Receive(a, message); err != nil {
 		return result, err
@@ -152,8 +158,8 @@ func (c *Client) outputsOf(messages []*Produce, trace map[string]string) (out []
 		topic, known := c.cluster.Routes().Topic(m.Topic)
 		if !known {
 			c.cluster.AutoCreate(m.Topic)
-			missing := fmt.Errorf("%w: output topic %s does not exist, or is not authorized", ErrUnavailable, m.Topic)
-			return nil, cmp.Or(validateTopics(m.Topic), missing)
+			missing := fmt.Errorf("output topic %s does not exist, or is not authorized", m.Topic)
+			return nil, cmp.Or[error](validateTopics(m.Topic), blameless{missing})
 		}
 		if m.partition() >= topic.Partitions {
 			return nil, fmt.Errorf("output topic %s has no partition %d", m.Topic, m.partition())

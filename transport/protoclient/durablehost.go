@@ -92,7 +92,11 @@ func (h *durableHost) receive(ctx actor.Context, spec actors.Spec) {
 		_, _ = fmt.Sscanf(m.Task, "0_%d", &record.Partition)
 		c.system.EventStream.Publish(&Retrying{record, taskRetryWait})
 	case *protocol.ConsumerEnded:
-		h.end(ctx, errorOf(m.Fault))
+		err := errorOf(m.Fault)
+		if m.Code == protocol.StreamsInvalidTopology { // its text would only obscure the reason
+			err = errors.New(m.Reason)
+		}
+		h.end(ctx, err)
 	case drain:
 		ctx.Stop(ctx.Self())
 	case *actor.Stopping:

@@ -63,8 +63,11 @@ func TestDurableActorsRefuseStateWithoutOffsetsAndOffsetsWithoutState(t *testing
 		start()
 		settle()
 		f.reconnect()
-		f.recreate("in") // which deletes the offsets too, but repeats no record
+		f.recreate("in")
 		f.put("in", 0, "a4")
+		start()
+		f.refused("if the topic is a new one, seek to 0")
+		must(0, admin.CommitAllOffsets(f.Context(), "d", kadm.Offsets{"in": {0: {At: 0, LeaderEpoch: -1}}}))
 		start()
 		equal(f, values(f.read("out")), "a1 a1+a2 a1+a2+a3 a1+a2+a3+a4")
 		f.reconnect()
@@ -128,4 +131,55 @@ func TestALongReadWithFailuresKeepsItsRecordsAndItsBatchSize(t *testing.T) {
 		equal(f, next, records)
 		equal(f, max(batches, records/60), records/60)
 	})
+}
+
+func TestDurableActorsRefuseStateAndOffsetsFromDifferentTimes(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		const changelog = "d-state-changelog"
+		admin := kadm.NewClient(f.kafka())
+		run := func(words string) kadm.Offsets {
+			f.put("in", 0, words)
+			must(SubscribeDurable(f.client, collector(healthy)))
+			settle()
+			f.reconnect()
+			return must(admin.FetchOffsets(f.Context(), "d")).Offsets()
+		}
+		before := run("a1")
+		old := f.read(changelog)[0]
+		after := run("a2 a3")
+
+		must(0, admin.CommitAllOffsets(f.Context(), "d", before))
+		must(SubscribeDurable(f.client, collector(healthy)))
+		f.refused("count twice; to resume after its last change: troupe group seek d --topic in:0 --to 3")
+
+		must(0, admin.CommitAllOffsets(f.Context(), "d", after))
+		f.recreate(changelog)
+		restored := &Produce{Topic: changelog, Key: old.Key, Value: old.Value, Headers: old.Headers}
+		must(Await[Produced](f.request(must(f.client.NewProducer(ProducerConfig{})), restored)))
+		must(SubscribeDurable(f.client, collector(healthy)))
+		f.refused("will repeat); to resume after its last change: troupe group seek d --topic in:0 --to 1")
+	})
+}
+
+func TestARebalanceWaitsForAJobOnlyIfItReportsProgress(t *testing.T) {
+	for reports, want := range map[bool]int{true: 2, false: 3} {
+		simulate(t, func(f *fixture) {
+			f.grow("in", 2)
+			f.put("in", 0, "a")
+			f.put("in", 1, "b")
+			var started journal[string]
+			for range 2 {
+				f.subscribe(consuming("in"), func(_ actor.Context, b *Batch) {
+					started.add(values(b.Records))
+					time.AfterFunc(80*time.Second, b.Ack)
+					if reports {
+						b.InProgress()
+					}
+				})
+				settle()
+			}
+			time.Sleep(2 * time.Minute)
+			equal(f, len(started.all()), want)
+		})
+	}
 }

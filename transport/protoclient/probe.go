@@ -60,6 +60,7 @@ func (h *supervised) probe(ctx actor.Context, outcome client.Outcome) {
 		h.awaited[pid.Id] = true
 		ctx.Request(pid, h.latest)
 	}
+	h.concludeProbe(ctx)
 }
 
 func (h *supervised) probed(ctx actor.Context, m probed) {
@@ -67,10 +68,14 @@ func (h *supervised) probed(ctx actor.Context, m probed) {
 		return
 	}
 	delete(h.awaited, m.by)
+	h.concludeProbe(ctx)
+}
+
+func (h *supervised) concludeProbe(ctx actor.Context) {
 	if len(h.awaited) == 0 {
-		h.locked(func(d *client.Dispatcher, now time.Duration) { d.Passed(now, m.probe.sent, m.probe.outcome) })
+		h.locked(func(d *client.Dispatcher, now time.Duration) { d.Passed(now, h.latest.sent, h.latest.outcome) })
 		h.endAnnouncements(ctx, func(a announcement) bool { // that middleware has kept from the actor
-			return slices.Contains(m.probe.announcing, a) && !slices.Contains(h.interrupted, a)
+			return slices.Contains(h.latest.announcing, a) && !slices.Contains(h.interrupted, a)
 		})
 	}
 }

@@ -17,6 +17,9 @@ import (
 // tickInterval is how often a subscription looks for idle actors, lost batches and missing topics.
 const tickInterval = 500 * time.Millisecond
 
+// revokeWaitMax bounds a rebalance, even for a handler that keeps calling InProgress.
+const revokeWaitMax = time.Hour
+
 // subscription is the actor between a client.Dispatcher, which makes all decisions, and the application's actors.
 //
 // Handlers report outcomes to the dispatcher under mu, not by message: a Stop would overtake an acknowledgement, and a
@@ -74,11 +77,8 @@ func (s *subscription) connect() (err error) {
 	consumption := client.Consumption{
 		Routes: routes, Group: s.config.Group, Members: []actors.PID{s.edge}, Latest: s.config.Latest,
 		ReadCommitted: s.config.ReadCommitted, ClientID: c.memberName(s.subscriber),
-		CreditBytes: s.config.CreditBytes, StopOnDataLoss: s.config.StopOnDataLoss,
+		CreditBytes: s.config.CreditBytes, StopOnDataLoss: s.config.StopOnDataLoss, RevokeWait: revokeWaitMax,
 		OnDataLoss: func(loss client.DataLoss) { s.PostUserMessage(&loss) },
-	}
-	if s.mode.Replaceable() { // or the next owner's actor for a slow key would run beside this one's
-		consumption.RevokeWait = min(max(s.config.AckTimeout, leaveTimeout), 24*time.Hour)
 	}
 	s.dispatcher, err = client.NewDispatcher(system, client.Dispatching{
 		Consumption: consumption, Topics: s.topics.names, Queue: s.config.Queue, Start: s.config.Start,

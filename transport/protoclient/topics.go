@@ -19,7 +19,7 @@ type topicWatch struct {
 	client   *Client
 	config   Subscription
 	pattern  *regexp.Regexp              // nil: none
-	explains bool                        // it asks why a topic is missing; a consumer in a group is told by its coordinator
+	explains bool                        // it asks why a topic is missing; in a group, the coordinator says so
 	ids      map[string]protocol.TopicID // of the topics seen so far; nil before the first check
 	checkAt  time.Duration
 	missing  map[string]int // in how many consecutive checks; "" stands for the pattern

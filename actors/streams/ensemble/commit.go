@@ -176,7 +176,7 @@ func (t *task) commitOffsets(ctx *actors.Context) {
 	var offsets []protocol.CommitOffset
 	metadata := t.part.NoteShapes(note(t.logs, t.wrote), t.changelogInfo)
 	if t.keyed != nil {
-		metadata += fmt.Sprint(" ", homesWord, t.homes())
+		metadata += " " + t.nextMark()
 	}
 	for i, l := range t.lanes {
 		if at := t.positions[i]; at.offset >= 0 {

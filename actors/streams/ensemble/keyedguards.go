@@ -2,27 +2,46 @@ package ensemble
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/streams"
 )
 
-// The state of a Keyed application is right only with the offset and the partition count that it was made with. So the
-// last changelog record of each transaction has both in a header, and the metadata of the offsets has the count.
+// The state of a Keyed application is right only with the offset and the partition count that it was made with, and an
+// operator can delete or restore each of them alone. So the changelog and the offsets each describe the other.
 const (
-	originHeader = "troupe.input"
-	originFormat = "%s %d %d" // the fields of origin
-	homesWord    = "actors/"
+	originHeader = "troupe.input" // on the last changelog record of a transaction
+	originFormat = "%d %d"        // the input offset, the partitions with actors
+	markPrefix   = "actors/"      // in the metadata of offsets
+	markFormat   = "%d/%d"        // the partitions with actors, the end of the changelog
 )
 
-// origin says what a state was made of.
+// origin says what a restored state was made of. It is zero if no record has said so.
 type origin struct {
-	topicID string
-	offset  int64 // behind its last record
-	homes   int32
+	offset int64 // behind its last input
+	homes  int32
+	end    int64 // behind the changelog record that says so
+}
+
+// mark is the metadata of an offset. It is zero if an operator has set the offset, which is then taken as meant.
+type mark struct {
+	homes int32
+	end   int64
+}
+
+func markOf(metadata string) (m mark) {
+	_, text, _ := strings.Cut(metadata, markPrefix)
+	_, _ = fmt.Sscanf(text, markFormat, &m.homes, &m.end)
+	return m
+}
+
+func (t *task) nextMark() string {
+	return markPrefix + fmt.Sprintf(markFormat, t.homes(), t.logs[0].after(t.wrote).offset)
 }
 
 // homes returns how many of the topic's partitions hold actors.
@@ -31,41 +50,70 @@ func (k *Keyed) homes(partitions int32) int32 { return cmp.Or(k.Partitions, part
 func (t *task) homes() int32 { return t.keyed.homes(t.logs[0].partitions) }
 
 func (t *task) markOrigin(last *protocol.Record) {
-	l := t.lanes[0]
-	value := fmt.Appendf(nil, originFormat, l.Partition.Topic, l.position(), t.homes())
+	value := fmt.Appendf(nil, originFormat, t.lanes[0].position(), t.homes())
 	last.Headers = []protocol.RecordHeader{{Key: originHeader, Value: value}}
 }
 
 func (t *task) noteOrigin(restored []protocol.Record) {
 	for i := range restored {
 		for _, h := range restored[i].Headers {
-			if o := &t.origin; h.Key == originHeader {
-				_, _ = fmt.Sscanf(string(h.Value), originFormat, &o.topicID, &o.offset, &o.homes)
+			if h.Key == originHeader {
+				t.origin.end = restored[i].Offset + 1
+				_, _ = fmt.Sscanf(string(h.Value), originFormat, &t.origin.offset, &t.origin.homes)
 			}
 		}
 	}
 }
 
-// checkOrigin refuses a restored state to which the task would apply records again, or whose keys have moved.
-func (t *task) checkOrigin() error {
-	k, l, o := t.keyed, t.lanes[0], t.origin
-	recreated := o.topicID != "" && o.topicID != l.Partition.Topic.String()
+type (
+	// mismatch is the error of a task whose state does not belong to its offset.
+	mismatch struct{ error }
+	// originChecked tells the member that a task has no such error.
+	originChecked struct{ task taskID }
+)
+
+// checkOrigin refuses a restored state that would count records twice or not at all, or whose keys have moved.
+func (t *task) checkOrigin(ctx *actors.Context) error {
+	k, o, log := t.keyed, t.origin, t.logs[0]
 	_, hasState := t.backend.Offset(keyedStore)
+	var problem string
 	switch {
-	case t.homes() > t.logs[0].partitions:
-		return fmt.Errorf("topic %s has fewer partitions than Durable.Partitions", k.Topic)
+	case t.homes() > log.partitions:
+		return fatal{fmt.Errorf("topic %s has fewer partitions than Durable.Partitions", k.Topic)}
 	case o.homes != 0 && o.homes != t.homes():
-		return k.movedError(o.homes)
-	case l.committed >= 0 || recreated || !hasState:
+		return fatal{k.movedError(o.homes)}
+	case hasState && t.lanes[0].committed < 0:
+		problem = "has no offset, so records could count twice (if the topic is a new one, seek to 0)"
+	case t.mark.homes != 0 && o.end > t.mark.end:
+		problem = "is newer than its offset, so records would count twice"
+	case log.Next < t.mark.end:
+		problem = "is older than its offset, so records would be missing (their output will repeat)"
+	default:
+		ctx.Send(t.member, originChecked{t.id})
 		return nil
 	}
-	hint := "OFFSET"
-	if o.homes != 0 {
-		hint = fmt.Sprint(o.offset)
+	offset := "OFFSET"
+	if o.homes != 0 || !hasState {
+		offset = fmt.Sprint(o.offset)
 	}
-	return fmt.Errorf("group %s has state for partition %d of %s, but its offset has expired or was deleted, so "+
-		"records would count twice; to resume after the last change of state: troupe group seek %[1]s --topic "+
-		"%[3]s:%[2]d --to %[4]s", k.Group, t.id.partition, k.Topic, hint)
+	return mismatch{fmt.Errorf("the state for partition %d of %s %s; to resume after its last change: "+
+		"troupe group seek %s --topic %[2]s:%[1]d --to %[5]s", t.id.partition, k.Topic, problem, k.Group, offset)}
+}
+
+// originChecked ends the instance after a mismatch, but only when it can name those of all its tasks.
+func (m *member) originChecked(ctx *actors.Context, id taskID, err error) {
+	at, _ := m.find(id)
+	m.roles[at].checked, m.roles[at].mismatch = true, err
+	var mismatches []error
+	for _, r := range m.roles {
+		if !r.checked {
+			return
+		}
+		mismatches = append(mismatches, r.mismatch)
+	}
+	if err := errors.Join(mismatches...); err != nil {
+		m.end(ctx, refusal(err))
+	}
 }
 
 // wantedForHomes names the offsets of all partitions: a new one has no state that could show the former count.
@@ -83,9 +131,7 @@ func (m *member) checkHomes(offsets []protocol.CommitOffset) error {
 	}
 	homes := m.keyed.homes(m.wanted[0].changelogs[0].Partitions)
 	for _, o := range offsets {
-		_, count, _ := strings.Cut(o.Metadata, homesWord)
-		var before int32
-		if _, err := fmt.Sscan(count, &before); err == nil && before != homes {
+		if before := markOf(o.Metadata).homes; before != 0 && before != homes {
 			return m.keyed.movedError(before)
 		}
 	}
@@ -100,8 +146,8 @@ func (k *Keyed) movedError(before int32) error {
 
 // grownError is for an input with another partition count than its changelog.
 func (m *member) grownError(a *protocol.StreamsHeartbeat) error {
-	mismatch := func(s protocol.StreamsStatus) bool { return s.Code == protocol.IncorrectlyPartitioned }
-	if m.keyed == nil || !slices.ContainsFunc(a.Statuses, mismatch) {
+	uneven := func(s protocol.StreamsStatus) bool { return s.Code == protocol.IncorrectlyPartitioned }
+	if m.keyed == nil || !slices.ContainsFunc(a.Statuses, uneven) {
 		return nil
 	}
 	changelog, known := m.Routes.Topic(m.keyed.changelog())

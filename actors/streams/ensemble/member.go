@@ -98,6 +98,8 @@ func (m *member) Receive(ctx *actors.Context, msg any) {
 		m.located(ctx, msg)
 	case failed:
 		m.failed(ctx, msg.task, msg.err)
+	case originChecked:
+		m.originChecked(ctx, msg.task, nil)
 	case restOver:
 		msg.r.rests = false
 		m.locate(ctx)

@@ -66,8 +66,8 @@ func (t *task) restore(ctx *actors.Context) error {
 		}
 	}
 	if t.keyed != nil {
-		if err := t.checkOrigin(); err != nil {
-			return fatal{err}
+		if err := t.checkOrigin(ctx); err != nil {
+			return err
 		}
 	}
 	t.restored = true

@@ -19,6 +19,9 @@ type role struct {
 	pid    actors.PID // zero: there is none
 	ending bool       // the actor was told to
 	rests  bool       // after a failure
+
+	checked  bool // see originChecked
+	mismatch error
 }
 
 // topics are those of which a task has a partition.
@@ -170,5 +173,8 @@ func (m *member) failed(ctx *actors.Context, id taskID, err error) {
 	at, _ := m.find(id)
 	if m.roles[at].rests = true; m.RetryAfter > 0 {
 		ctx.After(m.RetryAfter, restOver{m.roles[at]})
+	}
+	if errors.As(err, &mismatch{}) {
+		m.originChecked(ctx, id, err)
 	}
 }

@@ -36,6 +36,7 @@ type task struct {
 	skips    streams.SkipLog
 	calls    calls  // of a Keyed application
 	origin   origin // likewise, as restored
+	mark     mark   // likewise
 
 	work                  // since the last commit
 	most    int           // records of the next one: fewer after an abort, whose reason may be its size
@@ -74,7 +75,7 @@ func (m *member) newTask(self actors.PID, r *role, offsets []protocol.CommitOffs
 		reader: m.reader(), backend: state.NewMemory(), most: m.CommitRecords,
 	}
 	if m.keyed != nil {
-		t.backend = newPacked()
+		t.backend, t.mark = newPacked(), markOf(offsets[0].Metadata)
 	}
 	for i, topic := range r.sources {
 		t.lanes = append(t.lanes, newLane(topic, r.partition, offsets[i]))

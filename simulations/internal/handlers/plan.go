@@ -53,7 +53,7 @@ func Draw(s *sim.Stream) Plan {
 	}
 	p.Rules = client.DispatchRules{
 		Mode: client.DispatchMode(s.IntN(4)), BatchRecords: oneOf(s, 1, 3, 128), Credit: oneOf(s, 1, 3, 8, 1000),
-		AckTimeout: s.Duration(300*time.Millisecond, 2*time.Second),
+		AckTimeout: s.Duration(300*time.Millisecond, 2*time.Second), RevokeWait: 2 * time.Second,
 	}
 	p.Rules.Backoff = s.Duration(5*time.Millisecond, 200*time.Millisecond)
 	p.Rules.BackoffMax = s.Duration(200*time.Millisecond, time.Second)

@@ -72,7 +72,8 @@ func (s subscription) unassigned(out *Reasons, g admin.GroupInfo) {
 		out.report(condition.GroupUnassigned, StatusWarn, "reads nothing: no member is assigned a partition", next,
 			"it subscribes to the pattern "+regex)
 	case len(assigned) == 0:
-		out.report(condition.GroupUnassigned, StatusWarn, "reads nothing: no member is assigned a partition", next)
+		out.report(condition.GroupUnassigned, StatusWarn, "reads nothing: no member is assigned a partition",
+			next+"; an actor client also gives up its partitions while its handler hangs, and logs that")
 	case len(orphans) > 0:
 		out.report(condition.GroupUnassigned, StatusWarn,
 			"subscribes to partitions that are assigned to no member: "+admin.PartitionNames(orphans), next)

@@ -48,12 +48,13 @@ func (m Mode) Replaceable() bool { return m == PerPartition || m == PerKey }
 // Never is the time of something that is not due.
 const Never = time.Duration(math.MaxInt64)
 
-// Config configures a Machine. All fields but DeliveriesMax must be positive.
+// Config configures a Machine. All fields but RevokeWait and DeliveriesMax must be positive.
 type Config struct {
 	Mode         Mode
 	BatchRecords int
 	Credit       int
 	AckTimeout   time.Duration
+	RevokeWait   time.Duration // for work without InProgress, checked by each Poll; 0: as long as the consumer waits
 	Retry
 }
 
@@ -63,6 +64,7 @@ type Machine struct {
 	partitions map[protocol.TopicPartition]*partition
 	sources    []*source // by number
 	changed    []*source // whose progress Poll reports
+	revoking   []*source // whose RevokeWait has not passed
 	paused     pauses
 
 	ready    []*chain // to visit, first in first out
@@ -96,12 +98,13 @@ func New(c Config) *Machine {
 }
 
 // Poll does what is due and appends the effects since the last call to out: *Delivery, Progress, Settlement,
-// Commit, DeadLetter, Failure, Hung, Unblocked and Spent.
+// Commit, DeadLetter, Failure, Hung, Unblocked, Abandoned and Spent.
 func (m *Machine) Poll(now time.Duration, out []any) []any {
 	m.recycle()
 	m.expire(now)
 	m.resolveSuspicion(now)
 	m.wakeSleepers(now)
+	m.expireRevocations(now)
 	for len(m.ready) > 0 && m.running < m.pace.limit && m.hung == 0 {
 		c := m.ready[0]
 		m.ready[0], m.ready = nil, m.ready[1:]

@@ -1,8 +1,10 @@
 package dispatch
 
 import (
+	"cmp"
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
@@ -48,13 +50,40 @@ func (m *Machine) report(s *source) {
 	}
 	if s.stopAt != math.MaxInt64 {
 		idle := m.unfinished(s) == Work{}
-		p.Release = s.revoking && idle
+		p.Release = s.revoking && (idle || s.overdue && !s.progressing())
+		if p.Release && !idle && !s.reported.Release {
+			s.stopAt = 0
+			m.emit(Abandoned{s.lease})
+		}
 	}
 	invariant.Check(p.Next >= s.reported.Next, "the offset falls from %d to %d", s.reported.Next, p.Next)
 	if p != s.reported {
 		s.reported = p
 		m.emit(p)
 	}
+}
+
+// Abandoned reports a lease that is given back although handlers still have records of it.
+type Abandoned struct{ protocol.Lease }
+
+func (m *Machine) expireRevocations(now time.Duration) {
+	for _, s := range m.revoking {
+		s.releaseAt = cmp.Or(s.releaseAt, later(now, m.config.RevokeWait))
+		if now >= s.releaseAt {
+			s.overdue = true
+			m.touch(s)
+		}
+	}
+	m.revoking = slices.DeleteFunc(m.revoking, func(s *source) bool { return s.overdue || s.closed })
+}
+
+func (s *source) progressing() bool {
+	for j := s.first; j != nil; j = j.next {
+		if j.state == delivered && j.delivery.progressing {
+			return true
+		}
+	}
+	return false
 }
 
 // stop limits a source to the records before the last one that was delivered. They are still delivered, because the

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -33,11 +34,13 @@ type source struct {
 	lease protocol.Lease // of an acquisition, only Number is set
 	grant *Grant         // nil for a lease
 
-	first, last *job   // unfinished
-	end         int64  // behind all records that were added
-	ahead       Amount // finished behind first; counted only in keyed modes
-	deliveredTo int64  // behind the highest record that was delivered
-	stopAt      int64  // nothing is delivered from this offset on
+	first, last *job          // unfinished
+	end         int64         // behind all records that were added
+	ahead       Amount        // finished behind first; counted only in keyed modes
+	deliveredTo int64         // behind the highest record that was delivered
+	stopAt      int64         // nothing is delivered from this offset on
+	releaseAt   time.Duration // the end of RevokeWait; 0 until the first Poll after Revoke
+	overdue     bool          // it has passed
 	reported    Progress
 	transactions
 
@@ -138,6 +141,9 @@ func (m *Machine) Revoke(number uint64) {
 	if s := m.source(number); s != nil {
 		s.revoking = true
 		m.stop(s)
+		if m.config.RevokeWait > 0 {
+			m.revoking = append(m.revoking, s)
+		}
 	}
 }
 
