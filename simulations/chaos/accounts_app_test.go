@@ -93,7 +93,8 @@ func startAccountsProcess(t *testing.T, dir string, brokers []string) *accountsP
 	p := &accountsProcess{Cmd: exec.Command(os.Args[0]), clientID: filepath.Base(log.Name())}
 	role := fmt.Sprintf("%s=%s %s", accountsEnv, p.clientID, strings.Join(brokers, " "))
 	p.Env, p.Stderr = append(os.Environ(), role, "GOMAXPROCS=16"), log
-	if p.input, err = p.StdinPipe(); err != nil {
+	p.input, err = p.StdinPipe()
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Start(); err != nil {

@@ -41,7 +41,8 @@ func (c *caller) requester() protocol.Requester {
 	by := protocol.Requester{Client: "an application"}
 	if c != nil {
 		by.Client = cmp.Or(c.clientID, by.Client)
-		if by.Principal = c.Principal; c.address.IsValid() {
+		by.Principal = c.Principal
+		if c.address.IsValid() {
 			by.Address = c.address.String()
 		}
 	}
