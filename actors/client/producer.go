@@ -87,6 +87,8 @@ type queue struct {
 	roomUntil time.Duration
 	cause     protocol.Fault // the last retriable error since a batch was appended
 	goneAt    time.Duration  // when its missing topic counts as deleted; 0: it is not missing
+	// recordsMax bounds a batch after one had an invalid record, and grows again with each success; 0: no bound.
+	recordsMax int
 }
 
 // roomWait is how long batches stay small after one was too large: max.message.bytes may be raised.
@@ -311,6 +313,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 	if q.sent == 0 {
 		q.use(p.id, p.epoch)
 		q.sent = fill(q.records, cmp.Or(q.room, p.BatchBytes))
+		q.sent = min(q.sent, cmp.Or(q.recordsMax, q.sent))
 	}
 	leader, code := p.Routes.Leader(q.tp)
 	if code != protocol.None {
@@ -375,6 +378,9 @@ func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced)
 		return
 	}
 	q.appended(q.sent)
+	if q.sent == q.recordsMax {
+		q.recordsMax *= 2
+	}
 	q.cause, q.goneAt = protocol.Fault{}, 0
 	if len(q.records) > q.sent && ctx.Mono() >= q.roomUntil { // while the leader is known to answer: a batch of unknown fate cannot be split
 		q.room = 0
@@ -405,6 +411,11 @@ func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault, judge
 	case refused:
 		if f.Code == protocol.MessageTooLarge && q.sent > 1 {
 			p.split(ctx, q)
+			return
+		}
+		if f.Code == protocol.InvalidRecord && q.sent > 1 && p.txn == nil { // one record must not fail its neighbours
+			q.recordsMax, q.sent = q.sent/2, 0
+			p.wake(q)
 			return
 		}
 		p.settle(ctx, q, f, -1)

@@ -1,6 +1,7 @@
 package protoclient
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 func (f *fixture) grow(topic string, partitions int) {
@@ -150,7 +154,7 @@ func TestDurableActorsRefuseStateAndOffsetsFromDifferentTimes(t *testing.T) {
 
 		must(0, admin.CommitAllOffsets(f.Context(), "d", before))
 		must(SubscribeDurable(f.client, collector(healthy)))
-		f.refused("count twice; to resume after its last change: troupe group seek d --topic in:0 --to 3")
+		f.refused("afterwards; to resume after its last change: troupe group seek d --topic in:0 --to 3")
 
 		must(0, admin.CommitAllOffsets(f.Context(), "d", after))
 		f.recreate(changelog)
@@ -182,4 +186,35 @@ func TestARebalanceWaitsForAJobOnlyIfItReportsProgress(t *testing.T) {
 			equal(f, len(started.all()), want)
 		})
 	}
+}
+
+func TestAnInvalidRecordDoesNotFailTheOthersOfItsBatch(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.alter(kmsg.ConfigResourceTypeTopic, "out", "cleanup.policy=compact")
+		producer := must(f.client.NewProducer(ProducerConfig{}))
+		keys := [][]byte{{'a'}, {'b'}, nil, {'c'}, {'d'}, nil, nil, {'e'}}
+		var futures []*actor.Future
+		for _, key := range keys {
+			futures = append(futures, f.request(producer, &Produce{Topic: "out", Key: key, Value: key}))
+		}
+		for i, future := range futures {
+			_, err := Await[Produced](future)
+			equal(f, errors.Is(err, protocol.InvalidRecord), keys[i] == nil)
+		}
+		equal(f, values(f.read("out")), "a b c d e")
+	})
+}
+
+func TestADurableActorWaitsForADeadLetterThatIsRejected(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.alter(kmsg.ConfigResourceTypeTopic, "out", "cleanup.policy=compact")
+		f.fill("k") // without a key
+		d, retries := collector(healthy), events[*Retrying](f)
+		d.Retry.DeadLetterTopic = "out"
+		must(SubscribeDurable(f.client, d))
+		settle()
+		equal(f, errors.Is(retries.all()[0].Err, protocol.InvalidRecord), true)
+		f.alter(kmsg.ConfigResourceTypeTopic, "out", "cleanup.policy=delete")
+		equal(f, values(f.read("out")), "k")
+	})
 }

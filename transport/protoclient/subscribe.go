@@ -73,6 +73,9 @@ func (c *Client) subscribe(s *subscription) (pid *actor.PID, err error) {
 	}
 	for old, pid := range c.subscriptions {
 		if s.repeats(old) && !old.stopping.Load() {
+			if old.config.Start != s.config.Start {
+				old.warn("troupe: the actor has this subscription already, so its new Start is ignored; use Seek")
+			}
 			old.PostUserMessage(resubscribed{})
 			return pid, nil
 		}

@@ -159,8 +159,11 @@ func (t *task) keyedRejected(now time.Duration, f protocol.Fault, steps int, onl
 		return true
 	case steps == 0 || only == nil || only.oversized:
 		return false
+	case only.status == exhausted && f.Code != protocol.MessageTooLarge:
+		return false
 	case only.status == exhausted:
 		only.oversized = true
+		only.Failure.Cause = fmt.Errorf("%w (too large to copy into its dead letter)", only.Failure.Cause)
 	default:
 		cause := fmt.Errorf("the broker rejected the actor's state or output: %w", client.ErrorOf(f))
 		only.Finish(Result{Failure: client.Outcome{Blame: client.BlameFailed, Cause: cause}})

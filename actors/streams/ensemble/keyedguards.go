@@ -76,6 +76,8 @@ type (
 func (t *task) checkOrigin(ctx *actors.Context) error {
 	k, o, log := t.keyed, t.origin, t.logs[0]
 	_, hasState := t.backend.Offset(keyedStore)
+	ifRestored := "; if the topic was restored to an earlier point, restore " + log.topic + " and the group to that " +
+		"point too, since a seek would skip the records written afterwards"
 	var problem string
 	switch {
 	case t.homes() > log.partitions:
@@ -83,9 +85,9 @@ func (t *task) checkOrigin(ctx *actors.Context) error {
 	case o.homes != 0 && o.homes != t.homes():
 		return fatal{k.movedError(o.homes)}
 	case hasState && t.lanes[0].committed < 0:
-		problem = "has no offset, so records could count twice (if the topic is a new one, seek to 0)"
+		problem = "has no offset, so records could count twice (if the topic is a new one, seek to 0)" + ifRestored
 	case t.mark.homes != 0 && o.end > t.mark.end:
-		problem = "is newer than its offset, so records would count twice"
+		problem = "is newer than its offset, so records would count twice" + ifRestored
 	case log.Next < t.mark.end:
 		problem = "is older than its offset, so records would be missing (their output will repeat)"
 	default:
