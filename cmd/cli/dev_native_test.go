@@ -58,7 +58,7 @@ func TestDevServesNativeClients(t *testing.T) {
 	}{
 		"one node":    {flags: "--set num.partitions=3"},
 		"three nodes": {flags: "--nodes 3 --topics orders:3"},
-		"ACLs apply":  {acls + " --set peer.client.secret=s", "s", protocol.UnknownTopicOrPartition},
+		"ACLs apply":  {acls + " --set peer.client.secret=s", "s", protocol.TopicAuthorizationFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			address := devNative(t, c.flags)

@@ -174,7 +174,7 @@ func TestQuotasApplyByUserAndClientID(t *testing.T) {
 			c := at(s.sasl, password("alice", "secret"), nil)
 			c.ClientID = id
 			a := joined(t, s.cluster, c)
-			a.write()
+			_ = a.write()
 			if code := a.write(); (code == protocol.None) != (id == "fast") {
 				t.Errorf("%s: %v", id, code)
 			}
