@@ -26,6 +26,9 @@ type Production struct {
 	Owner              actors.PID    // of a producer of transactions: is told ProducerEnded; may be zero
 	// Compression is none (the default), gzip, snappy, lz4 or zstd. With any other value, every request fails.
 	Compression string
+	// IsolateInvalid writes the other records of a batch that has an invalid one, even those of the same request.
+	// Otherwise, and in a transaction, the whole batch fails.
+	IsolateInvalid bool
 }
 
 // Produce is a producer to spawn.
@@ -413,7 +416,7 @@ func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault, judge
 			p.split(ctx, q)
 			return
 		}
-		if f.Code == protocol.InvalidRecord && q.sent > 1 && p.txn == nil { // one record must not fail its neighbours
+		if f.Code == protocol.InvalidRecord && q.sent > 1 && p.txn == nil && p.IsolateInvalid {
 			q.recordsMax, q.sent = q.sent/2, 0
 			p.wake(q)
 			return

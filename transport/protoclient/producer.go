@@ -83,7 +83,7 @@ func (c *Client) NewProducer(config ProducerConfig) (*actor.PID, error) {
 	spec := client.Produce(client.Production{
 		Routes: c.cluster.Routes(), BufferBytes: math.MaxInt, DeliveryTimeout: config.DeliveryTimeout,
 		TransactionalID: config.TransactionalID, TransactionTimeout: config.TransactionTimeout,
-		Compression: config.Compression,
+		Compression: config.Compression, IsolateInvalid: true,
 	})
 	spec.Messages, spec.Bytes = math.MaxInt, math.MaxInt // admit is the only bound: a second one would drop records
 	c.mu.Lock()
