@@ -161,6 +161,9 @@ func (p *producer) Receive(ctx *actors.Context, msg any) {
 			delete(p.requests, m.ID)
 			q.request = 0
 			silent := protocol.Fault{Code: protocol.RequestTimedOut, Reason: "timed out waiting for the partition"}
+			if q.cause.Code == protocol.ThrottlingQuotaExceeded && q.timeLeft(ctx.Mono()) == 0 {
+				silent, q.uncertain = q.cause, true // the broker was probably delaying this attempt too
+			}
 			p.failed(ctx, q, silent, q.failed)
 		}
 	case againDue:

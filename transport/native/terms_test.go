@@ -63,7 +63,8 @@ func (a *application) router(m actors.Command) any {
 
 // produce sends 100 KB, once.
 func (a *application) produce(sys *actors.System, routes client.Routes) protocol.Code {
-	p := spawn(a.T, sys, client.Produce(client.Production{Routes: routes, RequestTimeout: time.Second, DeliveryTimeout: time.Second}))
+	config := client.Production{Routes: routes, RequestTimeout: time.Second, DeliveryTimeout: 6 * time.Second}
+	p := spawn(a.T, sys, client.Produce(config))
 	defer sys.Stop(p)
 	return a.ask(sys, p, &protocol.ProduceRecords{Topic: "t", Records: []protocol.Record{{Value: make([]byte, 100_000)}}}).(*protocol.RecordsProduced).Code
 }
