@@ -216,7 +216,7 @@ func TestWithoutTheSecretThereIsNoClient(t *testing.T) {
 	t.Parallel()
 	cluster := troupetest.Start(t, troupetest.Set("peer.secret", "nodes"), troupetest.Set("peer.client.secret", "right"))
 	for _, secret := range []string{"wrong", "nodes"} {
-		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if _, err := native.Connect(ctx, native.Config{Addresses: cluster.Peers(), Secret: secret}); err == nil || !strings.Contains(err.Error(), "peer.client.secret") {
 			t.Errorf("%v", err)

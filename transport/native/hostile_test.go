@@ -108,7 +108,6 @@ func (n nonsense) fill(v reflect.Value) {
 // What the handlers of Kafka's requests refuse, an application can say to the coordinators themselves. None of them fails by it (troupetest would tell),
 // and they can read what they wrote. STRANGERS=1 says fifty times as much.
 func TestNonsenseOfAnApplicationEndsNoActor(t *testing.T) {
-	t.Parallel()
 	a := newApplication(t, troupetest.Set("offsets.topic.num.partitions", "1"), troupetest.Set("transaction.state.log.num.partitions", "1"))
 	commit := protocol.CommitOffsets{Member: protocol.Member{GroupID: "g"}, Generation: -1, ProducerID: -1, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t"}}}
 	loaded := func() {
@@ -153,7 +152,6 @@ func TestNonsenseOfAnApplicationEndsNoActor(t *testing.T) {
 
 // The actors of nodes read, too: share groups do for their dead letters.
 func TestApplicationsLeaveRoomForTheActorsOfNodes(t *testing.T) {
-	t.Parallel()
 	a := newApplication(t)
 	n := a.cluster.Node(1)
 	topic, _ := n.Client().Topic("t")
