@@ -2,6 +2,7 @@ package client
 
 import (
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
@@ -214,6 +215,26 @@ func TestAMemberByItselfIsAskedLast(t *testing.T) {
 		end := actortest.Take[*protocol.EndTransaction](t, w.Deliver(&protocol.OffsetsCommitted{Answer: protocol.Answer{ID: written.ID}, Codes: []protocol.Code{code}}))
 		if end.Commit != (code == protocol.None) {
 			t.Errorf("after %s: %+v", code.Name(), end)
+		}
+	}
+}
+
+// The next owner repeats such records, so their output would be written twice.
+func TestATransactionOfAbandonedRecordsIsRefused(t *testing.T) {
+	for _, released := range []bool{false, true} {
+		s := newStage(t, Consumption{Members: []actors.PID{alice}, RevokeWait: time.Second})
+		_, fetch := s.owns()
+		s.brings(fetch, 4)
+		d := take[*protocol.Delivered](s)
+		s.last = s.Advance(time.Second)
+		s.beat(take[*protocol.HeartbeatConsumer](s), 1)
+		s.do(&protocol.Acknowledge{Lease: d.Lease, Next: 11, Release: released})
+		if !released {
+			s.Advance(time.Second)
+		}
+		s.do(&within{Head: protocol.Head{ReplyTo: bob, ID: 7}, done: []*protocol.Delivered{d}, name: "x", id: 5})
+		if code := take[*protocol.OffsetsCommitted](s).Codes[0]; code != protocol.UnknownMemberID {
+			t.Errorf("released %v: %v", released, code)
 		}
 	}
 }

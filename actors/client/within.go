@@ -93,7 +93,10 @@ func (c *consumer) commitWithin(ctx *actors.Context, m *within) {
 			at = len(out.Offsets)
 			out.Offsets = append(out.Offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition})
 		}
-		if o.skips(from, d.From) {
+		// After RevokeWait the unacknowledged records belong to the next owner, but the lease lasts until the
+		// acknowledged ones are committed.
+		abandoned := o.phase == revoking && d.Next > o.delivered
+		if abandoned || o.skips(from, d.From) {
 			ctx.Send(m.Refused(actors.RefusedUnknown))
 			return
 		}
