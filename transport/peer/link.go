@@ -199,7 +199,8 @@ func (l *link) end(ctx *actors.Context, err error) {
 		ctx.Send(ctx.Self(), redial{})
 		return
 	}
-	if l.pause = min(2*l.pause, l.pauseMax(why.End)); l.pause == 0 {
+	l.pause = min(2*l.pause, l.pauseMax(why.End))
+	if l.pause == 0 {
 		l.pause = redialMin
 	}
 	ctx.After(l.pause/2+time.Duration(ctx.Rand()%uint64(l.pause/2)), redial{})
