@@ -112,7 +112,7 @@ func (d *Durable[S, M]) validate() error {
 	return cmp.Or(validateTopics(d.Topic.Name, d.Group+"-state-changelog"), d.Retry.validate(d.Topic.Name))
 }
 
-// call gives Receive a state that is parsed anew, so that a failure leaves no change behind, even in a map.
+// call gives Receive a state that is parsed each time, so that a failure leaves no change behind, even in a map.
 func (d *Durable[S, M]) call(c *Client, call *ensemble.Call) (result ensemble.Result, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {

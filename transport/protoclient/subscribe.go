@@ -95,7 +95,7 @@ func (c *Client) subscribe(s *subscription) (pid *actor.PID, err error) {
 	return pid, nil
 }
 
-// repeats ignores Start, which an actor that subscribes on each restart may compute anew.
+// repeats ignores Start, which an actor that subscribes on each restart may compute again.
 func (s *subscription) repeats(old *subscription) bool {
 	config := s.config
 	config.Start = old.config.Start
