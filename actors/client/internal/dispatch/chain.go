@@ -95,7 +95,7 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 		m.giveUp(j, h)
 	case h.deliveries > 0 && s.grant.releases(h.failedAlone):
 		m.finish(j, protocol.AckRelease)
-	case m.byOffset && s.grant == nil && j.prev != nil && j.prev.state == waiting:
+	case m.byOffset && !h.overtakes && s.grant == nil && j.prev != nil && j.prev.state == waiting:
 	case now < allowed:
 		m.sleep(c, allowed)
 	case m.config.Mode == Router && m.running > 0 && errors.Is(h.cause, ErrAckTimeout):

@@ -114,7 +114,7 @@ func (m *Machine) resolveSuspicion(now time.Duration) {
 // show which. Those of several chains could be lost together for ever, so the last of them gets a head start.
 func (m *Machine) retryApart(now time.Duration, lost []*Delivery, cause error) {
 	for i, d := range lost {
-		o := Outcome{Blame: Unavailable, Cause: cause}
+		o := Outcome{Blame: Unavailable, Cause: cause, overtakes: d.Count > 1}
 		if d.Count > 1 && i < len(lost)-1 {
 			o.Delay = max(m.config.Delay(d.Count), m.pace.retryAt-now) + 2*m.patience()
 			o.Delay += time.Duration(i) // they keep their order, so that each gets to be the last

@@ -47,7 +47,8 @@ type Outcome struct {
 	Cause error
 	Delay time.Duration // replaces the backoff, if positive
 
-	presumed bool // the delivery may only have been in the mailbox: see pardon
+	presumed  bool // the delivery may only have been in the mailbox: see pardon
+	overtakes bool // the retry may precede those of earlier records: see retryApart
 }
 
 // Failure reports records that wait for a retry, or one that was dead-lettered.
@@ -69,6 +70,7 @@ type history struct {
 	retryAt      time.Duration
 	cause        error
 	isolated     bool // it is delivered alone
+	overtakes    bool // see Outcome
 	failedAlone  bool // in its latest delivery, and through its own fault
 	exhausted    bool // it is to be dead-lettered
 	letterTries  int
@@ -151,6 +153,7 @@ func (m *Machine) record(now time.Duration, j *job, o Outcome, alone bool) {
 			s.failures[r.Offset] = h
 		}
 		h.deliveries++
+		h.overtakes = o.overtakes
 		if o.Blame >= Failed {
 			h.failures++
 			h.isolated = true

@@ -97,6 +97,9 @@ func (m *Machine) finish(j *job, how protocol.AckType) {
 	}
 	if j.state != submitted {
 		s.acknowledgedTo = max(s.acknowledgedTo, j.end)
+		if j.history().failures > 0 {
+			s.recoveredTo = max(s.recoveredTo, j.end)
+		}
 	}
 	j.forgetFailures()
 	m.move(j, finished)

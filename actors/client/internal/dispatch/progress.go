@@ -40,6 +40,9 @@ func (m *Machine) report(s *source) {
 	if p.Next != s.reported.Next && len(s.failures) > 0 { // compaction may have removed a failed record
 		maps.DeleteFunc(s.failures, func(at int64, _ *history) bool { return at < p.Next })
 	}
+	if s.producer.IsZero() && s.first != nil && s.first.awaitsCommit() {
+		s.producer = s.first.claim.producer
+	}
 	if !s.producer.IsZero() {
 		p.Next, p.Transactional = m.commitAcknowledged(s, p.Next), true
 	}

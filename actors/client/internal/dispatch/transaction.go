@@ -23,6 +23,7 @@ var (
 type transactions struct {
 	committed      int64
 	acknowledgedTo int64 // behind the highest job that finished outside a transaction
+	recoveredTo    int64 // the same, among the jobs that had failed
 	committing     bool  // a Commit is in flight
 }
 
@@ -81,7 +82,7 @@ func (c *Claim) Blocked() error {
 		s, before := j.source, j.prev
 		same := s.producer.Equal(c.producer)
 		switch {
-		case before == nil && s.committing && !same:
+		case before == nil && s.committing && !same, j.awaitsCommit():
 			return ErrGap
 		case before == nil, before.state == claimed && before.claim == c, before.state == submitted && same:
 		default:
@@ -89,6 +90,13 @@ func (c *Claim) Blocked() error {
 		}
 	}
 	return nil
+}
+
+// awaitsCommit reports whether a job's transaction must wait until a failed record before it is committed. An abort
+// would deliver that record again with no failures counted, and two poison records could take turns for ever.
+func (j *job) awaitsCommit() bool {
+	s := j.source
+	return j.state == claimed && j.prev == nil && s.committed < min(s.recoveredTo, j.offset())
 }
 
 // Submit returns the input for protocol.Transact. Each part begins where the unfinished job before it ends, so the
@@ -170,6 +178,8 @@ func (m *Machine) Committed(c Commit, code protocol.Code) bool {
 		s.committing = false
 		if code == protocol.None {
 			s.committed = max(s.committed, c.Input.Next)
+		} else {
+			s.recoveredTo = 0 // the transaction that waits gets the true error
 		}
 		m.touch(s)
 	}
