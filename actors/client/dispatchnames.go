@@ -28,10 +28,11 @@ type (
 
 // The values of DispatchMode.
 const (
-	DispatchToOneActor   = dispatch.OneActor
-	DispatchToRouter     = dispatch.Router
-	DispatchPerPartition = dispatch.PerPartition
-	DispatchPerKey       = dispatch.PerKey
+	DispatchToOneActor      = dispatch.OneActor
+	DispatchToRouter        = dispatch.Router
+	DispatchPerPartition    = dispatch.PerPartition
+	DispatchPerKey          = dispatch.PerKey
+	DispatchToOrderedRouter = dispatch.OrderedRouter
 )
 
 // The values of Outcome.Blame.

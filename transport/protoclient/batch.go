@@ -86,7 +86,7 @@ func (b *Batch) GetAutoResponse(ctx actor.Context) any {
 		return quiet{}
 	}
 	direct := ctx.Self().Equal(b.recipient)
-	if direct || s.mode == client.DispatchToRouter {
+	if direct || s.mode.Routed() {
 		s.update(func(d *client.Dispatcher, now time.Duration) { d.Returned(now, b.delivery) })
 	}
 	if !direct && !descends(ctx.Self(), b.recipient) {

@@ -19,7 +19,7 @@ type Subscription struct {
 	ReadCommitted bool          // skip aborted transactions and wait for open ones
 	Credit        int           // records that may be unacknowledged; 1000, or 32 for Subscribe to a Queue
 	CreditBytes   int           // their bytes, which one record may exceed; 16 MiB
-	BatchRecords  int           // records in one Batch, at most 128; 128, or 1 for keys, routers and queues
+	BatchRecords  int           // records in one Batch, at most 128; 128, or 1 for order by key and for queues
 	AckTimeout    time.Duration // after which an unacknowledged batch has failed; 5 min
 	// StopOnDataLoss ends the subscription with a *Failure instead of sending *DataLoss, like auto.offset.reset=none.
 	StopOnDataLoss bool
@@ -32,6 +32,9 @@ type Subscription struct {
 	Queue bool
 	Start Position // for partitions without a committed offset; the beginning
 	Retry Retry
+	// OrderByKey lets the routees of a router work on one partition in parallel. Only records with the same key stay
+	// in order. A consistent-hash router and a Queue imply it.
+	OrderByKey bool
 
 	// For SubscribePerKey and SubscribePerPartition.
 	IdleTimeout time.Duration // after which an actor without records is stopped; 5 min
@@ -66,6 +69,8 @@ func (s Subscription) validate(mode client.DispatchMode) error {
 		return invalid("IdleTimeout and MaxActors must not be negative")
 	case !mode.Replaceable() && (s.IdleTimeout != 0 || s.MaxActors != 0):
 		return invalid("IdleTimeout and MaxActors apply only to SubscribePerKey and SubscribePerPartition")
+	case s.OrderByKey && !mode.Keyed():
+		return invalid("OrderByKey needs a router as the subscriber; for an actor per key, use SubscribePerKey")
 	case s.Latest && s.Start != Position{}:
 		return invalid("set Latest or Start, not both")
 	}

@@ -29,6 +29,10 @@ var shapes = map[string]shape{
 	"round robin": subscribeProps(func(h actor.ReceiveFunc) *actor.Props {
 		return router.NewRoundRobinPool(4, actor.WithFunc(h))
 	}),
+	"round robin by key": func(f *fixture, handler actor.ReceiveFunc, config Subscription) *actor.PID {
+		config.OrderByKey = true
+		return must(f.client.Subscribe(f.root.Spawn(router.NewRoundRobinPool(4, actor.WithFunc(handler))), config))
+	},
 	"consistent hash": subscribeProps(func(h actor.ReceiveFunc) *actor.Props {
 		return router.NewConsistentHashPool(4, actor.WithFunc(h))
 	}),

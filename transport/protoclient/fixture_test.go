@@ -18,6 +18,7 @@ type fixture struct {
 	cluster *troupetest.Cluster
 	root    *actor.RootContext
 	client  *Client
+	log     testLog
 }
 
 func must[T any](v T, err error) T {
@@ -34,7 +35,9 @@ func silentSystem() *actor.ActorSystem {
 
 func simulate(t *testing.T, test func(*fixture), options ...troupetest.Option) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fixture{T: t, root: silentSystem().Root}
+		f := &fixture{T: t}
+		logger := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.NewTextHandler(&f.log, nil)) }
+		f.root = actor.NewActorSystem(actor.WithLoggerFactory(logger)).Root
 		t.Cleanup(settle) // for protoactor's dead letter throttle
 		f.cluster = troupetest.Start(t, append(options, troupetest.InMemory())...)
 		f.cluster.CreateTopic("in", 1)

@@ -34,6 +34,17 @@ func (j *journal[T]) all() []T {
 
 func (j *journal[T]) String() string { return strings.Trim(fmt.Sprint(j.all()), "[]") }
 
+// testLog keeps the lines that an actor system logs.
+type testLog struct{ journal[string] }
+
+func (l *testLog) Write(line []byte) (int, error) {
+	l.add(string(line))
+	return len(line), nil
+}
+
+// logged counts the occurrences of a text in the client's log.
+func (f *fixture) logged(text string) int { return strings.Count(f.log.String(), text) }
+
 func sorted(j *journal[string]) string {
 	return strings.Join(slices.Sorted(slices.Values(j.all())), " ")
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -15,17 +16,48 @@ import (
 // batchesPerRoutee keeps routees busy. With many more in its mailbox, one failure would use up a routee's restarts.
 const batchesPerRoutee = 2
 
+// modeOf says how to deliver to the subscriber that has a process.
+func modeOf(process actor.Process, config Subscription) client.DispatchMode {
+	switch {
+	case !isRouter(process):
+		return client.DispatchToOneActor
+	case config.OrderByKey || config.Queue || routesByHash(process):
+		return client.DispatchToRouter
+	}
+	return client.DispatchToOrderedRouter
+}
+
 // isRouter recognizes a router by its process, whose type is not exported.
 func isRouter(process actor.Process) bool {
 	t := reflect.TypeOf(process)
 	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[router.PoolRouter]().PkgPath()
 }
 
+// routesByHash recognizes a consistent-hash router by its state, which is not exported either.
+func routesByHash(process actor.Process) bool {
+	state := reflect.ValueOf(process).Elem().FieldByName("state")
+	return state.Kind() == reflect.Interface && strings.Contains(state.Elem().Type().String(), "consistentHash")
+}
+
+// warnOfIdleRoutees says once that a router has more routees than partition order can keep busy.
+func (h *supervised) warnOfIdleRoutees() {
+	if h.mode != client.DispatchToOrderedRouter || h.warnedOfIdleRoutees {
+		return
+	}
+	var partitions int
+	h.locked(func(d *client.Dispatcher, _ time.Duration) { partitions = len(d.Leases()) })
+	if partitions > 0 && partitions < len(h.routees) {
+		h.warnedOfIdleRoutees = true
+		h.warn("troupe: only one routee at a time works on a partition; set OrderByKey to use them all",
+			"router", h.pid.Id, "routees", len(h.routees), "partitions", partitions)
+	}
+}
+
 func (h *supervised) isRoutee(pid *actor.PID) bool { return slices.ContainsFunc(h.routees, pid.Equal) }
 
 // targets are the actors that handle the subscription's messages.
 func (h *supervised) targets() []*actor.PID {
-	if h.mode == client.DispatchToRouter {
+	if h.mode.Routed() {
 		return h.routees
 	}
 	return []*actor.PID{h.pid}

@@ -12,7 +12,7 @@ import (
 )
 
 func TestKeysOfOnePartitionRunInParallelAndInOrder(t *testing.T) {
-	for _, name := range []string{"per key", "round robin", "consistent hash"} {
+	for _, name := range []string{"per key", "round robin by key", "consistent hash"} {
 		simulate(t, func(f *fixture) {
 			for round := range 3 {
 				for key := 'a'; key <= 'z'; key++ {

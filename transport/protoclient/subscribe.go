@@ -16,7 +16,7 @@ import (
 // returns the same subscription and redelivers its unacknowledged batches, so an actor may subscribe on every
 // *actor.Started.
 //
-// The routees of a router work in parallel. Each batch then has one key, and the batches of a key come in order.
+// The routees of a router work on different partitions in parallel or, with OrderByKey, on different keys.
 func (c *Client) Subscribe(subscriber *actor.PID, config Subscription) (*actor.PID, error) {
 	if subscriber == nil || subscriber.Address != c.system.Address() && subscriber.Address != "nonhost" {
 		return nil, invalid("the subscriber must be an actor of the client's own system")
@@ -25,10 +25,7 @@ func (c *Client) Subscribe(subscriber *actor.PID, config Subscription) (*actor.P
 	if !alive {
 		return nil, invalid("the subscriber has stopped")
 	}
-	s := &subscription{config: config, mode: client.DispatchToOneActor, subscriber: subscriber, process: process}
-	if isRouter(process) {
-		s.mode = client.DispatchToRouter
-	}
+	s := &subscription{config: config, mode: modeOf(process, config), subscriber: subscriber, process: process}
 	s.handlers = newSupervised(s)
 	return c.subscribe(s)
 }

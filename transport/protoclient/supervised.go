@@ -29,6 +29,8 @@ type supervised struct {
 	early     []any        // to notify them of then
 	restarted bool         // the batches of the latest restart are being redelivered
 
+	warnedOfIdleRoutees bool
+
 	interrupted []announcement    // that were pending at a panic
 	announceAt  time.Duration     // for those
 	revoking    map[*Revoked]bool // during Close, until they are handled
@@ -51,7 +53,7 @@ func (h *supervised) receive(ctx actor.Context, message any) {
 	switch m := message.(type) {
 	case *actor.Started:
 		ctx.Watch(h.pid)
-		if h.mode == client.DispatchToRouter { // until it has named its routees
+		if h.mode.Routed() { // until it has named its routees
 			h.locked(func(d *client.Dispatcher, _ time.Duration) { d.SetConcurrency(0) })
 		}
 	case *actor.Terminated:
@@ -83,9 +85,10 @@ func (h *supervised) receive(ctx actor.Context, message any) {
 	case probed:
 		h.probed(ctx, m)
 	case tick:
-		if h.mode == client.DispatchToRouter {
+		if h.mode.Routed() {
 			ctx.Request(h.pid, &router.GetRoutees{})
 		}
+		h.warnOfIdleRoutees()
 		h.announceAgain(ctx)
 		h.probeIfSlow(ctx)
 	}
@@ -93,7 +96,7 @@ func (h *supervised) receive(ctx actor.Context, message any) {
 
 // notify sends a message to the subscriber, or to each routee.
 func (h *supervised) notify(ctx actor.Context, message any) {
-	if h.mode == client.DispatchToRouter && h.routees == nil {
+	if h.mode.Routed() && h.routees == nil {
 		h.early = append(h.early, message)
 		return
 	}

@@ -2,6 +2,7 @@ package protoclient
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -84,11 +85,39 @@ func TestRouteesMayWaitForTheirTransactions(t *testing.T) {
 		const words = "a0 a1 b c d e f g h i j k"
 		f.put("in", 0, words)
 		producer := must(f.client.NewProducer(ProducerConfig{TransactionalID: "t"}))
-		shapes["round robin"](f, onBatch(func(_ actor.Context, b *Batch) {
+		shapes["round robin by key"](f, onBatch(func(_ actor.Context, b *Batch) {
 			out := []*Produce{{Topic: "out", Value: b.Records[0].Value}}
 			must(Await[Committed](f.request(producer, &Transaction{Produce: out, Ack: []*Batch{b}})))
 		}), consuming("in"))
 		equal(f, values(f.read("out")), words)
+	})
+}
+
+func TestARouterKeepsPartitionOrderAndWholeBatchesByDefault(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.cluster.CreateTopic("two", 2)
+		words := strings.TrimSpace(strings.Repeat("a b c ", 100))
+		f.put("two", 0, words)
+		f.put("two", 1, words)
+		var done [2]journal[string]
+		shapes["round robin"](f, onBatch(func(_ actor.Context, b *Batch) {
+			time.Sleep(time.Duration(len(b.Records)) * 100 * time.Millisecond)
+			done[b.Partition].add(values(b.Records))
+			b.Ack()
+		}), consuming("two"))
+		time.Sleep(45 * time.Second) // each partition takes 30
+		for i := range done {
+			equal(f, done[i].String(), words)
+			equal(f, len(done[i].all()), 3)
+		}
+		equal(f, f.logged("set OrderByKey"), 1)
+	})
+}
+
+func TestOrderByKeyIsRefusedWithoutARouter(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		_, err := f.client.Subscribe(f.spawn(onBatch(ack)), Subscription{Topics: []string{"in"}, OrderByKey: true})
+		equal(f, errors.Is(err, ErrInvalid), true)
 	})
 }
 

@@ -44,7 +44,7 @@ func (s *subscription) run(h *handler) {
 
 func (s *subscription) startHandlers() {
 	n := 1
-	if s.Rules.Mode == client.DispatchToRouter {
+	if s.Rules.Mode.Routed() {
 		n += s.draw.IntN(3)
 		s.dispatcher.SetConcurrency(batchesPerRoutee * n)
 	}
@@ -135,7 +135,7 @@ func (s *subscription) panicked(h *handler, a *attempt) {
 		s.checkRestarts(h)
 		s.dispatcher.Panicked(s.now(), h.name)
 	}
-	if s.Rules.Mode == client.DispatchToRouter {
+	if s.Rules.Mode.Routed() {
 		s.probe(outcome)
 	} else {
 		s.crashed(a.Delivery, outcome)

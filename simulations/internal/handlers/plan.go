@@ -65,6 +65,9 @@ func Draw(s *sim.Stream) Plan {
 	if s.Chance(0.1) {
 		p.Outage = 12
 	}
+	if p.Rules.Mode == client.DispatchToOneActor && (p.Kind == Subscriber || p.Kind == Copier) && s.Chance(0.4) {
+		p.Rules.Mode = client.DispatchToOrderedRouter
+	}
 	return p
 }
 

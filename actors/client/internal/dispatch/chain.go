@@ -98,7 +98,7 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 	case m.byOffset && !h.overtakes && s.grant == nil && j.prev != nil && j.prev.state == waiting:
 	case now < allowed:
 		m.sleep(c, allowed)
-	case m.config.Mode == Router && m.running > 0 && errors.Is(h.cause, ErrAckTimeout):
+	case m.config.Mode.Routed() && m.running > 0 && errors.Is(h.cause, ErrAckTimeout):
 		m.awaitIdle(c)
 	default:
 		c.probing = c.probing && count > 1

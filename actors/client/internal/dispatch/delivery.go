@@ -151,7 +151,7 @@ func (m *Machine) expire(now time.Duration) {
 			return
 		}
 		blame := Failed
-		if d.running && d.queued && m.config.Mode == Router {
+		if d.running && d.queued && m.config.Mode.Routed() {
 			blame = Unavailable // it may only be queued behind the one that hangs
 		}
 		m.Fail(now, d, Outcome{Blame: blame, Cause: ErrAckTimeout})

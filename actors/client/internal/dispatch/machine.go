@@ -37,7 +37,12 @@ const (
 	PerPartition
 	// PerKey has a replaceable actor for each key, which advances when the delivery is acknowledged too.
 	PerKey
+	// OrderedRouter gets deliveries of several partitions at a time. A partition advances when the handler returns.
+	OrderedRouter
 )
+
+// Routed reports whether the handlers are the routees of a router.
+func (m Mode) Routed() bool { return m == Router || m == OrderedRouter }
 
 // Keyed reports whether order holds per key instead of per partition.
 func (m Mode) Keyed() bool { return m == Router || m == PerKey }

@@ -19,10 +19,11 @@ func TestAnyOrderOfInputsKeepsTheInvariantsAndLeaksNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a := &application{T: t, producers: producers, queue: oneOf(t, false, false, true)}
 		a.m = New(Config{
-			Mode: oneOf(t, OneActor, Router, PerPartition, PerKey), BatchRecords: oneOf(t, 1, 3), Credit: 100,
+			Mode:         oneOf(t, OneActor, Router, PerPartition, PerKey, OrderedRouter),
+			BatchRecords: oneOf(t, 1, 3), Credit: 100,
 			AckTimeout: 3 * time.Second, Retry: Retry{time.Millisecond, time.Second, oneOf(t, 0, 1, 2)},
 		})
-		if a.m.config.Mode == Router {
+		if a.m.config.Mode.Routed() {
 			a.m.SetConcurrency(3)
 		}
 		inputs := []func(){a.handle, a.handle, a.handle, a.fetch, a.wait, a.respond, a.claim, a.control}
