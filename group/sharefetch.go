@@ -258,7 +258,7 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 	default:
 		got := p.machine.Acquire(&s.config, ctx.Mono(), f.MemberID, l.Part, delivery.Wanted{
 			Records: f.MaxRecords - f.records, Exact: f.Exact, Batch: f.BatchSize,
-			NoLastDelivery: !s.mayTakeLast(ctx.Mono(), f.member, p.tp),
+			NoLastDelivery: !s.mayTakeLast(ctx.Mono(), f.member, p.tp), NoDiscard: f.Native,
 		})
 		s.changed(p)
 		if p.width = 1 + int64(l.bytes)/(l.Next-l.From); len(got) == 0 { // nothing for clients up to here, and perhaps far beyond

@@ -38,6 +38,7 @@ type Dispatcher struct {
 	requests           map[uint64]any // letterWrite or dispatch.Commit
 	request            uint64
 	standby, suspended bool // as last sent
+	unenforcedLimit    int  // the delivery limit of a share group without a dead-letter topic; otherwise 0
 	warned             bool // that the share group has no dead-letter topic
 	warnedOfOrder      bool // or no key order
 	effects            []any
@@ -122,10 +123,9 @@ func (d *Dispatcher) Receive(now time.Duration, message any) {
 }
 
 func (d *Dispatcher) acquired(m *Acquired) {
-	if !m.DeadLetters && m.Deliveries > 1 && !d.warned {
-		d.warned = true
-		d.config.Logger.Warn("the share group has no dead-letter topic, so the broker discards a record that reaches "+
-			"the delivery limit; set errors.deadletterqueue.topic.name", "limit", m.DeliveryLimit)
+	d.unenforcedLimit = 0
+	if !m.DeadLetters {
+		d.unenforcedLimit = m.DeliveryLimit
 	}
 	if !m.KeyOrder && d.config.Rules.Mode == dispatch.PerKey && !d.warnedOfOrder {
 		d.warnedOfOrder = true
@@ -133,6 +133,14 @@ func (d *Dispatcher) acquired(m *Acquired) {
 	}
 	grant := dispatch.Grant{Deliveries: m.Deliveries, DeliveryLimit: m.DeliveryLimit, DeadLetters: m.DeadLetters}
 	d.Acquire(protocol.Lease{Number: m.Number, Topic: m.Topic, Partition: m.Partition}, m.Records, grant)
+}
+
+func (d *Dispatcher) warnOfDeliveryLimit(f dispatch.Failure) {
+	if d.unenforcedLimit > 0 && f.Deliveries >= d.unenforcedLimit && !d.warned {
+		d.warned = true
+		d.config.Logger.Warn("the share group has no dead-letter topic, so a record is retried beyond "+
+			"share.delivery.count.limit; set errors.deadletterqueue.topic.name", "limit", d.unenforcedLimit)
+	}
 }
 
 // Poll carries out the effects for the cluster. It returns those for the holder, which are valid until the next call:
@@ -154,6 +162,9 @@ func (d *Dispatcher) Poll(now time.Duration) []any {
 			d.send(e.Producer, &protocol.Transact{Done: []*protocol.Delivered{e.Input}}, e)
 		case dispatch.DeadLetter:
 			d.writeLetter(letterWrite{e, true})
+		case dispatch.Failure:
+			d.warnOfDeliveryLimit(e)
+			rest = append(rest, effect)
 		default:
 			rest = append(rest, effect)
 		}

@@ -211,6 +211,7 @@ type ShareFetch struct {
 	//   - The session ends with the actor Connection, and any positive Epoch continues it.
 	//   - AcksOnly does not interrupt a waiting fetch. Other requests name all the session's Partitions.
 	//   - The response has the batches, and a code for each of Acks.
+	//   - Without a dead-letter topic, the delivery limit discards none of the records that it acquires.
 	Native bool
 }
 

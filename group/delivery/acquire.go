@@ -14,6 +14,9 @@ type Wanted struct {
 	Batch int64
 	// NoLastDelivery stops before a record on its last delivery, because the member holds records elsewhere.
 	NoLastDelivery bool
+	// NoDiscard asks for deliveries whose failure never discards a record without a dead letter. In a group that has
+	// no dead-letter topic, none is the last one, and the stored count stops short of making the next one the last.
+	NoDiscard bool
 }
 
 // Acquire gives a member the available records in a part of the log, in order, until it has as many as it wants. It
@@ -33,6 +36,7 @@ func (p *Partition) Acquire(c *Config, now time.Duration, member string, part *P
 	a := acquisition{
 		Partition: p, c: c, member: member, until: now + c.Lock, left: want.Records, exact: want.Exact,
 		alone: !holds && !want.NoLastDelivery, next: p.end, space: p.room(c), batch: span{-1, -1},
+		keep: want.NoDiscard && !c.DeadLetters,
 	}
 	if a.row.Batch = want.Batch; a.space > 0 && !c.sparse() {
 		a.left = min(a.left, a.space)
@@ -73,6 +77,7 @@ type acquisition struct {
 	left   int64 // records still wanted
 	exact  bool
 	alone  bool // the member holds nothing yet
+	keep   bool // see Wanted.NoDiscard
 
 	batch    span  // the in-flight batch that is being redelivered
 	taken    int64 // records of it
@@ -150,7 +155,8 @@ func (a *acquisition) takeAgain(r run) bool {
 		n = min(n, a.left)
 	}
 	a.edits = append(a.edits, edit{r.first, r.first + n - 1, func(r *run) {
-		r.fate, r.member, r.until, r.count, r.rested, r.final = acquired, a.member, a.until, r.count+1, false, final
+		r.fate, r.member, r.until, r.rested = acquired, a.member, a.until, false
+		r.count, r.final = a.countAfter(r.count), final && !a.keep
 	}})
 	a.give(r.first, r.first+n-1, r.count+1)
 	a.taken += n
@@ -180,11 +186,19 @@ func (a *acquisition) takeNew(last int64) bool {
 		a.row.begin(true)
 	}
 	a.give(first, end, 1)
-	a.add(run{first: first, last: end, fate: acquired, count: 1, member: a.member, until: a.until})
+	a.add(run{first: first, last: end, fate: acquired, count: a.countAfter(0), member: a.member, until: a.until})
 	if end < whole {
 		a.add(run{first: end + 1, last: whole})
 	}
 	return end == last
+}
+
+// countAfter returns the count to store for a record that is delivered once more.
+func (a *acquisition) countAfter(count int16) int16 {
+	if a.keep && a.c.lastAfter(count+1) {
+		return count
+	}
+	return count + 1
 }
 
 func (a *acquisition) give(first, last int64, count int16) {

@@ -119,3 +119,27 @@ func TestLeaderChangesRepeatALastDeliveryButNotForEver(t *testing.T) {
 	}
 	q.is("0 [0-0 dead 2 x3] 1")
 }
+
+func TestNoDiscardKeepsARecordWhateverEndsItsDeliveries(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		c := &Config{LocksMax: 12, Lock: 10, DeliveriesMax: rapid.Int16Range(2, 10).Draw(t, "limit")}
+		ordinary := rapid.Int16Range(0, c.DeliveriesMax-1).Draw(t, "ordinary deliveries")
+		q := newQueue(nil, c, 1)
+		var count int16
+		for i := range 3 * c.DeliveriesMax {
+			got := q.acquire("a", Wanted{Records: 1, NoDiscard: i >= ordinary})
+			if len(got) != 1 || got[0].Count < count {
+				t.Fatalf("delivery %d is %+v, after the count %d", i+1, got, count)
+			}
+			count = got[0].Count
+			switch rapid.IntRange(0, 2).Draw(t, "failure") {
+			case 0:
+				q.Release(c, q.now, "a")
+			case 1:
+				q.pass(c.Lock)
+			default:
+				q.failOver()
+			}
+		}
+	})
+}

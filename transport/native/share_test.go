@@ -187,8 +187,9 @@ func TestShareRecordsAreReleasedHoweverAMemberEnds(t *testing.T) {
 
 func TestShareLastDeliveriesArriveAloneAcrossBrokers(t *testing.T) {
 	t.Parallel()
-	a := newApplication(t, troupetest.Nodes(3))
-	a.queue(3, "share.delivery.count.limit=3")
+	autoCreate := troupetest.Set("errors.deadletterqueue.auto.create.topics.enable", "true")
+	a := newApplication(t, troupetest.Nodes(3), autoCreate)
+	a.queue(3, "share.delivery.count.limit=3", "errors.deadletterqueue.topic.name=dlq.q")
 	a.enqueue(12, 12)
 	w := a.worker(100)
 	for last := 0; last < 12; {

@@ -162,3 +162,24 @@ func TestAQueueWithoutDeadLettersKeepsARecordPastItsDeliveryLimit(t *testing.T) 
 		equal(f, done.String(), "b a")
 	})
 }
+
+func TestAQueueWithoutDeadLettersKeepsFailingRecordsThroughRestarts(t *testing.T) {
+	for _, limit := range []string{"2", "3", "5"} {
+		simulate(t, func(f *fixture) {
+			config := f.queue("share.delivery.count.limit=" + limit)
+			f.put("in", 0, "a! b!")
+			var done, repaired journal[string]
+			for restarts := range 12 {
+				f.put("in", 0, "c")
+				shapes["per key"](f, worker(&done, poison), config)
+				settle()
+				equal(f, len(done.all()), restarts+1)
+				f.reconnect()
+			}
+			shapes["per key"](f, worker(&repaired, succeed), config)
+			settle()
+			equal(f, sorted(&repaired), "a! b!")
+			equal(f, f.logged("has no dead-letter topic"), 12)
+		})
+	}
+}

@@ -29,7 +29,7 @@ func (w *Workload) Unfinished() error {
 func (w *Workload) unhandled(partition int) error {
 	records := w.records[partition]
 	for _, r := range records {
-		if !r.handled && !r.deadLettered && !w.mayExpire(r) {
+		if !r.handled && !r.deadLettered {
 			return fmt.Errorf("completion: %v is neither handled nor dead-lettered (cured: %v)", r, w.cured)
 		}
 	}

@@ -68,6 +68,9 @@ func Draw(s *sim.Stream) Plan {
 	if p.Rules.Mode == client.DispatchToOneActor && (p.Kind == Subscriber || p.Kind == Copier) && s.Chance(0.4) {
 		p.Rules.Mode = client.DispatchToOrderedRouter
 	}
+	if p.Kind == Queue && !p.DeadLetters() { // no number of faults may discard a record
+		p.DeliveryLimit = 2 + s.IntN(4)
+	}
 	return p
 }
 

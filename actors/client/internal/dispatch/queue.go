@@ -2,7 +2,7 @@ package dispatch
 
 import "github.com/troupe-broker/troupe/actors/protocol"
 
-// spareDeliveries is how many deliveries of a record are left for restarts, before a share group gives it up.
+// spareDeliveries is how many deliveries of a record are left for restarts, before it is dead-lettered.
 const spareDeliveries = 2
 
 // Settlement tells a share group the outcome of the offsets from First to Last, inclusive.
@@ -15,7 +15,17 @@ type Settlement struct {
 // releases reports whether a record goes back to the share group. Otherwise the member keeps and retries it. Only one
 // that has just failed alone may use up its deliveries, and only if it is then dead-lettered.
 func (g *Grant) releases(failedAlone bool) bool {
-	return g != nil && (g.DeadLetters && failedAlone || g.Deliveries+spareDeliveries < g.DeliveryLimit)
+	switch {
+	case g == nil:
+		return false
+	case g.Deliveries+spareDeliveries < g.DeliveryLimit:
+		return true
+	case g.DeadLetters:
+		return failedAlone
+	}
+	// The broker does not discard the record. But Kafka clients, or a lower limit, have brought it to its last
+	// delivery, and the broker gives the next such record only to a member that holds none.
+	return g.Deliveries >= g.DeliveryLimit
 }
 
 // exhausted reports whether the share group is to dead-letter a record that has failed alone.
@@ -32,7 +42,8 @@ func (s *source) earlierDeliveries() int {
 
 // reportAcquisition gives back what a hung handler would hold up, and closes an acquisition that is settled.
 func (m *Machine) reportAcquisition(s *source) {
-	for j := s.first; j != nil && m.Standby() && s.grant.releases(false); {
+	harmless := !s.grant.DeadLetters || s.grant.releases(false)
+	for j := s.first; j != nil && m.Standby() && harmless; {
 		next := j.next
 		if j.state == waiting {
 			m.finish(j, protocol.AckRelease)
