@@ -60,8 +60,18 @@ func (m *Machine) Lost(now time.Duration, d *Delivery, o Outcome) {
 func (m *Machine) Passed(now time.Duration, sequence uint64, o Outcome) {
 	lost := m.matching(func(d *Delivery) bool { return d.running && d.Sequence <= sequence })
 	for _, d := range lost {
+		if d.orphaned && !m.redelivered(d.job) { // the next lease must not repeat it without a backoff
+			m.record(now, d.job, o, len(d.Records) == 1)
+		}
 		m.Lost(now, d, o)
 	}
+}
+
+// redelivered reports whether a later lease has reached the records of a dropped job.
+func (m *Machine) redelivered(j *job) bool {
+	return slices.ContainsFunc(m.sources, func(s *source) bool {
+		return s != j.source && s.partition == j.source.partition && max(s.deliveredTo, s.reported.Next) > j.offset()
+	})
 }
 
 // RunsSince reports whether a delivery that was sent before a time has not returned.

@@ -28,6 +28,7 @@ type Delivery struct {
 	presumed                     bool // see Outcome
 	queued                       bool // others were running when it was sent
 	progressing                  bool // the handler has called InProgress
+	orphaned                     bool // its lease ended before it had an outcome
 	refused                      bool // the handler has called Nack, so a deferred Ack must not count
 }
 

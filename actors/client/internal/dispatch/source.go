@@ -195,6 +195,8 @@ func (m *Machine) dropJobs(s *source) {
 		}
 		if s.grant != nil {
 			j.forgetFailures()
+		} else if j.state == delivered {
+			j.delivery.orphaned = true
 		}
 		m.move(j, dropped)
 	}
