@@ -33,6 +33,7 @@ func (m *member) beat(ctx *actors.Context) {
 		m.beatLater(ctx, protocol.Fault{})
 	default:
 		m.said, m.confirming = m.holding(), m.refusal != nil
+		m.confirmMismatches()
 		beat := &protocol.HeartbeatStreams{Member: m.who, MemberEpoch: m.epoch, RebalanceTimeout: -1, Owned: tasksOf(m.said)}
 		if m.epoch == 0 {
 			beat.Topology = describe(m.topology, m.layout, m.ReplicationFactor)
@@ -82,6 +83,10 @@ func (m *member) heard(ctx *actors.Context, a *protocol.StreamsHeartbeat) {
 		m.end(ctx, a.Fault)
 	default:
 		m.epoch, m.beatTimer = a.MemberEpoch, ctx.After(a.Interval, beatDue{})
+		m.mismatchesConfirmed(ctx)
+		if m.over {
+			return
+		}
 		m.heed(ctx, a)
 		m.take(a.Tasks)
 		m.reconcile(ctx)

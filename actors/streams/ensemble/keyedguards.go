@@ -102,6 +102,32 @@ func (t *task) checkOrigin(ctx *actors.Context) error {
 		"troupe group seek %s --topic %[2]s:%[1]d --to %[5]s", t.id.partition, k.Topic, problem, k.Group, offset)}
 }
 
+// suspectMismatch holds the error back until a later heartbeat succeeds. A member that was removed from its group
+// during a restore has an old offset, and reads the state that the next owner has written since.
+func (m *member) suspectMismatch(ctx *actors.Context, id taskID, err error) {
+	at, _ := m.find(id)
+	m.roles[at].rests, m.roles[at].suspected = true, err
+	m.beat(ctx)
+}
+
+// confirmMismatches notes which mismatches precede the heartbeat that is being sent.
+func (m *member) confirmMismatches() {
+	for _, r := range m.roles {
+		r.confirming = r.suspected
+	}
+}
+
+// mismatchesConfirmed reports those, since the heartbeat has shown that their tasks had no other owner.
+func (m *member) mismatchesConfirmed(ctx *actors.Context) {
+	for _, r := range m.roles {
+		if err := r.confirming; err != nil && !m.over {
+			r.suspected, r.confirming = nil, nil
+			m.pauseTask(ctx, r.taskID, err)
+			m.originChecked(ctx, r.taskID, err)
+		}
+	}
+}
+
 // originChecked ends the instance after a mismatch, but only when it can name those of all its tasks.
 func (m *member) originChecked(ctx *actors.Context, id taskID, err error) {
 	at, _ := m.find(id)

@@ -20,8 +20,9 @@ type role struct {
 	ending bool       // the actor was told to
 	rests  bool       // after a failure
 
-	checked  bool // see originChecked
-	mismatch error
+	checked               bool // see originChecked
+	mismatch              error
+	suspected, confirming error // a mismatch before and during the heartbeat that confirms it
 }
 
 // topics are those of which a task has a partition.
@@ -158,6 +159,15 @@ func (m *member) failed(ctx *actors.Context, id taskID, err error) {
 		m.end(ctx, refusal(f))
 		return
 	}
+	if errors.As(err, &mismatch{}) {
+		m.suspectMismatch(ctx, id, err)
+		return
+	}
+	m.pauseTask(ctx, id, err)
+}
+
+// pauseTask reports the failure of a task, and schedules its retry.
+func (m *member) pauseTask(ctx *actors.Context, id taskID, err error) {
 	args := []any{"application", m.topology.Name, "task", id.String(), "err", err}
 	if e := (*streams.RecordError)(nil); errors.As(err, &e) && e.Stack != nil {
 		args = append(args, "stack", string(e.Stack))
@@ -173,8 +183,5 @@ func (m *member) failed(ctx *actors.Context, id taskID, err error) {
 	at, _ := m.find(id)
 	if m.roles[at].rests = true; m.RetryAfter > 0 {
 		ctx.After(m.RetryAfter, restOver{m.roles[at]})
-	}
-	if errors.As(err, &mismatch{}) {
-		m.originChecked(ctx, id, err)
 	}
 }
