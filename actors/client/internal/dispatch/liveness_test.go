@@ -72,3 +72,22 @@ func TestADeadLetterIsCommittedBeforeTheNextTransactionCanAbort(t *testing.T) {
 		}
 	}
 }
+
+func TestAHungHandlerReleasesQueueRecordsWhenTheirDelaysEnd(t *testing.T) {
+	m := New(Config{
+		BatchRecords: 1, Credit: 10, AckTimeout: time.Minute,
+		Retry: Retry{Backoff: time.Second, BackoffMax: time.Second},
+	})
+	m.Acquire(protocol.Lease{Number: 1}, []protocol.Record{{Offset: 0}, {Offset: 1}, {Offset: 2}},
+		Grant{Deliveries: 1, DeliveryLimit: 2})
+	m.Lost(0, only[*Delivery](m.Poll(0, nil))[0], Outcome{Blame: Failed, Cause: errTest, Delay: 90 * time.Second})
+	var released [3]time.Duration
+	for now := time.Duration(0); now < time.Hour; now = m.Due() { // the delivery of offset 1 hangs
+		for _, s := range only[Settlement](m.Poll(now, nil)) {
+			released[s.First] = now
+		}
+	}
+	if want := [3]time.Duration{90 * time.Second, 61 * time.Second, time.Minute}; released != want {
+		t.Errorf("the records are released at %v, want %v", released, want)
+	}
+}

@@ -72,8 +72,9 @@ type Machine struct {
 	revoking   []*source // whose RevokeWait has not passed
 	paused     pauses
 
-	ready    []*chain // to visit, first in first out
-	sleeping sleepers
+	ready     []*chain // to visit, first in first out
+	sleeping  sleepers
+	releaseAt time.Duration // see resumeReleases
 
 	deliveries list.List // running or unacknowledged, by deadline
 	sequence   uint64    // of the last delivery
@@ -94,7 +95,7 @@ type Machine struct {
 func New(c Config) *Machine {
 	invariant.Check(min(c.BatchRecords, c.Credit) > 0 && min(c.AckTimeout, c.Backoff, c.BackoffMax) > 0,
 		"incomplete configuration %+v", c)
-	m := &Machine{config: c, partitions: map[protocol.TopicPartition]*partition{}}
+	m := &Machine{config: c, partitions: map[protocol.TopicPartition]*partition{}, releaseAt: Never}
 	m.SetConcurrency(1)
 	if c.Mode.Replaceable() {
 		m.SetConcurrency(math.MaxInt) // the credit bounds it
@@ -110,6 +111,7 @@ func (m *Machine) Poll(now time.Duration, out []any) []any {
 	m.resolveSuspicion(now)
 	m.wakeSleepers(now)
 	m.expireRevocations(now)
+	m.resumeReleases(now)
 	for len(m.ready) > 0 && m.running < m.pace.limit && m.hung == 0 {
 		c := m.ready[0]
 		m.ready[0], m.ready = nil, m.ready[1:]
@@ -117,7 +119,7 @@ func (m *Machine) Poll(now time.Duration, out []any) []any {
 		m.visit(now, c)
 	}
 	for _, s := range m.changed {
-		m.report(s)
+		m.report(now, s)
 		s.changed = false
 	}
 	clear(m.changed)
@@ -130,9 +132,9 @@ func (m *Machine) Poll(now time.Duration, out []any) []any {
 
 // Due returns when Poll has something to do without further input.
 func (m *Machine) Due() time.Duration {
-	due := Never
+	due := m.releaseAt
 	if first := m.deliveries.Front(); first != nil {
-		due = first.Value.(*Delivery).deadline
+		due = min(due, first.Value.(*Delivery).deadline)
 	}
 	if len(m.sleeping) > 0 {
 		due = min(due, m.sleeping[0].wakeAt)

@@ -25,12 +25,12 @@ type Progress struct {
 	Release       bool   // the lease is given back
 }
 
-func (m *Machine) report(s *source) {
+func (m *Machine) report(now time.Duration, s *source) {
 	if s.closed {
 		return
 	}
 	if s.grant != nil {
-		m.reportAcquisition(s)
+		m.reportAcquisition(now, s)
 		return
 	}
 	p := Progress{Lease: s.lease, Next: s.end, Ahead: s.ahead}

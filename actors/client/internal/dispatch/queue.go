@@ -1,6 +1,10 @@
 package dispatch
 
-import "github.com/troupe-broker/troupe/actors/protocol"
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
 
 // spareDeliveries is how many deliveries of a record are left for restarts, before it is dead-lettered.
 const spareDeliveries = 2
@@ -41,16 +45,31 @@ func (s *source) earlierDeliveries() int {
 }
 
 // reportAcquisition gives back what a hung handler would hold up, and closes an acquisition that is settled.
-func (m *Machine) reportAcquisition(s *source) {
+func (m *Machine) reportAcquisition(now time.Duration, s *source) {
 	harmless := !s.grant.DeadLetters || s.grant.releases(false)
 	for j := s.first; j != nil && m.Standby() && harmless; {
 		next := j.next
-		if j.state == waiting {
+		switch retryAt := j.history().retryAt; {
+		case j.state != waiting:
+		case now < retryAt: // the group would deliver it at once
+			m.releaseAt = min(m.releaseAt, retryAt)
+		default:
 			m.finish(j, protocol.AckRelease)
 		}
 		j = next
 	}
 	if s.first == nil {
 		m.Close(s.lease.Number, false)
+	}
+}
+
+// resumeReleases has reportAcquisition called again when a backoff that it waits for has ended.
+func (m *Machine) resumeReleases(now time.Duration) {
+	if now < m.releaseAt {
+		return
+	}
+	m.releaseAt = Never
+	for _, s := range m.sources {
+		m.touch(s)
 	}
 }
