@@ -13,12 +13,14 @@ import (
 // records fills several segments, with every compression codec.
 func records(d *deployment) func() {
 	d.createTopic("records -p 3 -c segment.bytes=1048576 -c retention.ms=-1")
+	// Releases forget the producer of records older than a day at each retention check, and append its retries again.
+	start := time.Now().Add(-time.Hour).UnixMilli()
 	var written [3][]*kgo.Record
 	write := func(codec kgo.CompressionCodec) {
 		var batch []*kgo.Record
 		for i := range 120 {
 			n := len(written[i%3])
-			r := &kgo.Record{Partition: int32(i % 3), Timestamp: time.UnixMilli(1_700_000_000_000 + int64(n))}
+			r := &kgo.Record{Partition: int32(i % 3), Timestamp: time.UnixMilli(start + int64(n))}
 			if n%10 != 0 { // the others have a null key and a null value
 				r.Key, r.Value = fmt.Append(nil, "key-", i), []byte(strings.Repeat(fmt.Sprintf("%04d", n), 10_000))
 				r.Headers = []kgo.RecordHeader{{Key: "n", Value: fmt.Append(nil, n)}, {Key: "null"}}
