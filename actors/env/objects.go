@@ -1,6 +1,12 @@
 package env
 
-import "time"
+import (
+	"errors"
+	"time"
+)
+
+// ErrArchived is wrapped by the error of a read of an object that is in an offline storage class, such as Glacier.
+var ErrArchived = errors.New("the object is archived")
 
 // ObjectStore is a bucket of immutable objects, such as S3. Keys are slash-separated and relative to its prefix.
 //
@@ -29,4 +35,6 @@ type Object struct {
 	Key      string
 	Size     int64 // bytes
 	Modified time.Time
+	// Archived says that its storage class is offline. A read fails unless the store has a temporary copy.
+	Archived bool
 }
