@@ -53,6 +53,7 @@ func newRegistrar(cfg *Config, ctx *actors.Context) *registrar {
 		Node: cfg.Node, Incarnation: cfg.Incarnation, Member: MemberID(cfg.Directory), Rack: cfg.Rack, Listeners: cfg.Listeners, Peer: cfg.Peer, Clean: cfg.Clean,
 		Agreed: config.Agreed(cfg.Static), Build: cfg.Build, Level: cfg.Level, ShutDownBy: cfg.ShutDownBy,
 		Former: cfg.Former, Empty: cfg.Empty, SecretTopics: config.NamedSecretTopics(cfg.Static),
+		Stores: config.StoreLocations(cfg.Static),
 	}}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/remote/cache"
 	"github.com/troupe-broker/troupe/partition/internal/remote/catalog"
@@ -50,6 +51,11 @@ type RemoteStorageConfig struct {
 	Node  protocol.NodeID
 	Table *Table
 	Store env.ObjectStore
+	// Own and Previous are the two stores of a move, of which Store is the active one. They may be nil without one.
+	Own, Previous env.ObjectStore
+	// Backup, unless nil, is the store of the backup from which lost records are repaired. Series names its series.
+	Backup env.ObjectStore
+	Series func() string
 	// Name is the store's URL, for people. Location, if set, returns it instead.
 	Name     string
 	Location func() string
@@ -83,7 +89,7 @@ func StartRemoteStorage(system *actors.System, c RemoteStorageConfig) (*RemoteSt
 	const catalogName, cacheName = "remote-catalog", "remote-cache"
 	pid := func(name string) actors.PID { return actors.NewPID(system.Address(), name) }
 	r := &RemoteStorage{
-		name: c.Location, system: system, bucket: &bucket.Bucket{Store: c.Store},
+		name: c.Location, system: system, bucket: &bucket.Bucket{Store: c.Store, Suspects: &bucket.Suspects{}},
 		catalog: &catalog.Handle{PID: pid(catalogName)},
 	}
 	if r.name == nil {
@@ -96,11 +102,16 @@ func StartRemoteStorage(system *actors.System, c RemoteStorageConfig) (*RemoteSt
 	r.writers = &uploader.Node{
 		ID: c.Node, Table: c.Table, Bucket: r.bucket, Catalog: r.catalog, Limits: c.Limits, Interval: c.Interval,
 		Settings: c.Uploads, Metadata: c.Metadata,
+		Own:      &bucket.Bucket{Store: c.Own, CountsIn: r.bucket},
+		Previous: &bucket.Bucket{Store: c.Previous, CountsIn: r.bucket},
+	}
+	if c.Backup != nil {
+		r.writers.Backup = archiver.Latest(c.Backup, c.Series)
 	}
 	notifier, uploads := pid(uploader.NotifierName), pid(uploader.UploaderName)
 	specs := append(r.writers.Specs(), r.cache.Spec(cacheName), catalog.New(catalogName, catalog.Config{
 		Handle: r.catalog, Bucket: r.bucket, Metadata: c.Metadata, Controller: c.Controller, Interval: c.Interval,
-		SnapshotEvery: c.Limits.SnapshotEvery, CleanStart: c.CleanStart,
+		SnapshotEvery: c.Limits.SnapshotEvery, CleanStart: c.CleanStart, Own: r.writers.Own,
 		Published: func() {
 			system.Send(notifier, uploader.Wake{})
 			system.Send(uploads, uploader.Wake{})
@@ -160,7 +171,7 @@ func (r *RemoteStorage) Status(table *Table) RemoteStatus {
 		Configured: true, Store: r.name(), Owned: state.Owned, Writable: state.Writable,
 		PendingBytes: r.writers.PendingBytes.Load(), UploadLag: time.Duration(r.writers.Lag.Load()),
 		Requests: map[string]int64{}, Errors: map[string]int64{},
-		Uploaded: r.bucket.Uploaded.Load(), Downloaded: r.bucket.Downloaded.Load(),
+		Uploaded: r.bucket.Uploaded.Load(), Downloaded: r.bucket.Downloaded.Load(), Repaired: r.writers.Repaired.Load(),
 		CacheBytes: r.cache.Size.Load(), CacheHits: r.cache.Hits.Load(), CacheMisses: r.cache.Misses.Load(),
 		Problems: slices.Concat(r.catalog.Problems.List(), r.cache.Problems.List(), partitionProblems(table)),
 	}
@@ -171,15 +182,17 @@ func (r *RemoteStorage) Status(table *Table) RemoteStatus {
 	for i := range r.writers.Problems {
 		s.Problems = append(s.Problems, r.writers.Problems[i].List()...)
 	}
+	var heads []*tiering.Head
 	if c := state.Catalog; c != nil {
 		s.Sequence = c.Sequence
-		heads := c.Heads()
+		heads = c.Heads()
 		for _, h := range heads {
 			s.Partitions++
 			s.Bytes += h.Bytes()
 		}
 		s.Problems = r.withUnowned(s.Problems, heads)
 	}
+	s.Move = moveStatus(r.writers.Metadata(), heads)
 	return s
 }
 

@@ -105,6 +105,7 @@ func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
 		if s.Owned || !fresh { // another owner may have deleted the head
 			k.headless = local
 		}
+		r.Provisional = k.headless != local
 	default:
 		k.start = k.heard
 	}

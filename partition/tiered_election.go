@@ -45,6 +45,9 @@ type election struct {
 	search *timestampSearch
 	// blindFrom is where the log ended when the replica first led without a head to compare it with, or nil.
 	blindFrom *int64
+	// forkedAt is the first offset in an epoch that the cluster has not shared with the head's owner, or nil. Unlike
+	// blindFrom, it is found again after a restart and on every replica.
+	forkedAt *int64
 }
 
 // noteLeading keeps blindFrom, for a replica that leads.
@@ -65,6 +68,16 @@ func (a *replicaActor) ownRecords() *int64 {
 		return nil
 	case !a.config.Compact && a.remote.Head.Compacted(a.log.StartOffset(), a.log.EndOffset()):
 		return wholeLog
+	}
+	for _, e := range a.log.Epochs().All() {
+		fork := int32(a.remote.Seen.Fork)
+		if fork == 0 || e.Epoch < fork || a.blindFrom != nil && *a.blindFrom <= e.StartOffset {
+			continue
+		}
+		if a.forkedAt == nil || *a.forkedAt != e.StartOffset {
+			a.forkedAt = new(e.StartOffset)
+		}
+		return a.forkedAt
 	}
 	return a.blindFrom
 }

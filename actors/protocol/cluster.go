@@ -32,6 +32,8 @@ type Registration struct {
 	Empty bool
 	// SecretTopics are those that its settings name.
 	SecretTopics []string
+	// Stores are the object stores for tiered storage that its settings name.
+	Stores StoreLocations
 }
 
 // RegisterBroker asks the controller to take a broker into the cluster. It may be asked again and again: an incarnation is registered once.

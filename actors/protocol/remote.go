@@ -45,6 +45,8 @@ type NoteRemoteStore struct {
 	Replace bool
 	// Epochs are partitions whose leader epochs the catalog has already used, because the metadata was rolled back.
 	Epochs []UsedEpoch
+	// Active, unless nil, replaces the active store. It needs feature level 5.
+	Active *ActiveStore
 }
 
 // UsedEpoch asks for a leader epoch above Used, if the partition is still in the epoch Current.

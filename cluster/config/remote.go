@@ -53,7 +53,7 @@ func (b *Broker) checkRemote() error {
 	case !b.HasRemoteStorage() && b.Bool(RemoteNewTopics):
 		return &Invalid{Key: RemoteNewTopics, Conflict: true, Reason: RemoteNewTopics + "=true requires " + RemoteURL}
 	}
-	return nil
+	return b.checkStoreMove()
 }
 
 // IsTiered reports whether a topic's own settings turn tiered storage on.

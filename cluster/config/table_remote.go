@@ -27,6 +27,9 @@ var brokerRemoteKeys = []Key{
 		Doc: "Target size of an uploaded object, in bytes."},
 	{Name: "remote.storage.cache.bytes", Type: Long, Default: gib, Valid: atLeast(mib), Enforced: true,
 		Doc: "Size of the disk cache for downloaded records in the first log directory, in bytes."},
+	{Name: PreviousRemoteURL, Type: String, Default: "", Valid: storeURL, Enforced: true,
+		Doc: "Object store that tiered storage has used so far; once every node has it, the cluster moves to " +
+			"remote.storage.url."},
 	{Name: "remote.storage.new.topics", Type: Boolean, Default: "false", Enforced: true,
 		Doc: "Whether new topics, except internal and secret ones, get remote.storage.enable=true unless they set " +
 			"it, and a non-incremental AlterConfigs that omits that key keeps it; requires remote.storage.url."},

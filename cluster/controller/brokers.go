@@ -41,6 +41,7 @@ func register(img *image.Image, now *Now, r *protocol.Registration, fenced bool)
 		Build: r.Build, Level: r.Level,
 	})
 	out = append(out, noteSecretTopics(img, r)...)
+	out = append(out, noteStores(img, r)...)
 	before, ok := img.Node(r.Node)
 	next, _ := img.Apply(img.MetadataOffset+1, out)
 	proven := ok && r.ShutDownBy != [16]byte{} && r.ShutDownBy == before.Incarnation

@@ -320,6 +320,9 @@ func (d *decider) addPartitions(r *replicaSets, first int32) {
 	d.records = slices.Grow(d.records, len(r.sets))
 	for i, set := range r.sets {
 		p := &image.PartitionAdded{Topic: r.topic, Partition: first + int32(i), Replicas: set}
+		if first > 0 {
+			p.LeaderEpoch = addedPartitionEpoch(d.img)
+		}
 		p.Pinned = !r.placed && d.img.Level() >= image.LevelBalancing
 		for _, id := range set {
 			if r.live[id] {

@@ -65,6 +65,8 @@ func recordLevel(img *image.Image, record image.Record) (level int16, what strin
 		return image.LevelMigration, "migrations"
 	case *image.RemoteGenerationSet, *image.RemoteStoreSet:
 		return image.LevelTiering, tieredStorage
+	case *image.ActiveStoreSet:
+		return image.LevelActiveStore, activeStore
 	case *image.RestoreSet:
 		return image.LevelBackups, restores
 	default:

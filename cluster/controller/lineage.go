@@ -53,7 +53,7 @@ func StartTerm(img *image.Image, now Now, e Election) []image.Record {
 	}}
 	// Even if all voters took part, all may have been restored. Only an observer can then have later records.
 	if unheard || e.Unanimous && e.Observers {
-		records = append(records, skipEpochs(img, &now, 0, unheard)...)
+		records = append(records, skipAllEpochs(img, &now, unheard)...)
 	} else if e.Unanimous {
 		if t, ok := img.Topic(protocol.SchemasTopic); ok && restarted { // clients still have the later schema IDs
 			records = append(records, skipTopicEpochs(img, t, now.Rand(), 0, false)...)
@@ -71,6 +71,18 @@ func ProducerIDFloor(img *image.Image, random uint64) protocol.ProducerID {
 	}
 	next := int64(img.NextProducerID)
 	return protocol.ProducerID(protocol.SkipIDs(next, math.MaxInt64, producerIDGapMin, producerIDGapSpread, random))
+}
+
+// skipAllEpochs is skipEpochs at the start of a term.
+func skipAllEpochs(img *image.Image, now *Now, possibleLoss bool) (out []image.Record) {
+	if !tracksForks(img, now) {
+		return skipEpochs(img, now, 0, possibleLoss)
+	}
+	used, random := highestTierableEpoch(img), now.Rand()
+	for t := range img.EachTopic {
+		out = append(out, skipTopicEpochs(img, t, random, used, possibleLoss)...)
+	}
+	return append(out, noteFork(img, distantEpoch(used, random)))
 }
 
 // skipEpochs moves every partition to a leader epoch far above its own and above used.
@@ -105,8 +117,13 @@ func notePossibleLoss(change *image.PartitionChanged, was *image.Partition, with
 
 // skipTieredEpochs makes it unlikely that a restored cluster and its original upload different records with the same
 // leader epoch. That includes the topics which either may turn into tiered ones later. The gap is small, because every
-// restart of the quorum adds one.
+// restart of the quorum adds one. From feature level 5 on, the fork epoch also tells their records apart if it happens.
 func skipTieredEpochs(img *image.Image, now *Now, termID uint64) (out []image.Record) {
+	if tracksForks(img, now) {
+		const half = int64(protocol.RecoveryEpochGap / 2)
+		epoch := protocol.SkipIDs(int64(highestTierableEpoch(img)), math.MaxInt32, half, half, termID)
+		return skipToForkEpoch(img, protocol.LeaderEpoch(epoch))
+	}
 	url, _ := config.Find(now.Static, config.RemoteURL)
 	for t := range img.EachTopic {
 		random := termID

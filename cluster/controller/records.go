@@ -40,6 +40,7 @@ var recordTable = codec.NewTable(
 	codec.Entry{ID: 25, Message: &image.RemoteGenerationSet{}},
 	codec.Entry{ID: 26, Message: &image.RemoteStoreSet{}},
 	codec.Entry{ID: 27, Message: &image.RestoreSet{}},
+	codec.Entry{ID: 28, Message: &image.ActiveStoreSet{}},
 )
 
 // AppendRecords appends the encoding of records to dst: one atomic change, or a snapshot.

@@ -57,6 +57,9 @@ func (d *decider) checkTiering(topic string, has, will []protocol.ConfigEntry) p
 
 // noteRemoteStore decides NoteRemoteStore. A refused command changes nothing.
 func (d *decider) noteRemoteStore(c *protocol.NoteRemoteStore) protocol.Fault {
+	if refused := d.checkActiveStore(c.Active); refused.Failed() {
+		return refused
+	}
 	store, recorded := c.Store, d.img.RemoteStore()
 	switch {
 	case d.img.Level() < image.LevelTiering:
@@ -74,6 +77,9 @@ func (d *decider) noteRemoteStore(c *protocol.NoteRemoteStore) protocol.Fault {
 	default: // also if nothing differs: the record advances the metadata position
 		store.Sequence = max(store.Sequence, recorded.Sequence)
 		d.add(&image.RemoteStoreSet{Store: store})
+	}
+	if c.Active != nil {
+		d.add(&image.ActiveStoreSet{Store: *c.Active})
 	}
 	d.skipUsedEpochs(c.Epochs)
 	return protocol.Fault{}

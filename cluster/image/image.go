@@ -45,6 +45,7 @@ type Image struct {
 	earlierTerms   []TermStarted // oldest first; shared with other images
 	leaderEpochMax protocol.LeaderEpoch
 	remoteStore    protocol.RemoteStore
+	activeStore    *protocol.ActiveStore
 	restores       []*protocol.Restore
 }
 

@@ -63,6 +63,8 @@ const (
 	LevelHandover int16 = 5
 	// LevelSeals brings a leader's persisted proof that the tail of its log was never acknowledged.
 	LevelSeals int16 = 5
+	// LevelActiveStore brings the record of tiered storage's active store, and moves to another one.
+	LevelActiveStore int16 = 5
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.
 	LevelNext int16 = 6
 

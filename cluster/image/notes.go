@@ -13,6 +13,8 @@ const (
 	restorePrefix = notesPrefix + "restored-"
 	// SecretTopicsResource has the secret topics that the settings of each node name, by node ID.
 	SecretTopicsResource = notesPrefix + "secret-topics"
+	// StoresResource has the object stores for tiered storage that the settings of each node name, by node ID.
+	StoresResource = notesPrefix + "stores"
 )
 
 // RestoreResource names the notes on a restored topic.

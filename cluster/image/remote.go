@@ -45,10 +45,12 @@ func remoteStoreSize(s protocol.RemoteStore) int {
 // RemoteStore returns the catalog in the object store that the cluster uses. It is zero before the first use.
 func (m *Image) RemoteStore() protocol.RemoteStore { return m.remoteStore }
 
-// onlyRemoteStore reports whether there are records and each is a RemoteStoreSet.
+// onlyRemoteStore reports whether there are records and each is a RemoteStoreSet or an ActiveStoreSet.
 func onlyRemoteStore(records []Record) bool {
 	for _, r := range records {
-		if _, ok := r.(*RemoteStoreSet); !ok {
+		switch r.(type) {
+		case *RemoteStoreSet, *ActiveStoreSet:
+		default:
 			return false
 		}
 	}

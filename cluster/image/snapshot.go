@@ -58,6 +58,9 @@ func (m *Image) Records(f func(Record) bool) {
 	if m.remoteStore.ID != "" {
 		yield(&RemoteStoreSet{m.remoteStore})
 	}
+	if m.activeStore != nil {
+		yield(&ActiveStoreSet{*m.activeStore})
+	}
 	for _, r := range m.restores {
 		yield(&RestoreSet{*r})
 	}
@@ -201,6 +204,9 @@ func (h *hasher) identity(m *Image) {
 	if m.remoteStore.ID != "" {
 		h.text(m.remoteStore.ID)
 		h.numbers(m.remoteStore.Sequence)
+	}
+	if m.activeStore != nil {
+		h.activeStore(m.activeStore)
 	}
 	for _, r := range m.restores {
 		h.restore(r)

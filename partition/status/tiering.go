@@ -25,7 +25,31 @@ type Tiering struct {
 	// CacheHits counts the chunks that were read ahead before a reader needed them, and CacheMisses the others.
 	CacheBytes, CacheHits, CacheMisses int64
 	Problems                           []TieringProblem
+	// Repaired counts the bytes of lost records that the node has taken from the backup.
+	Repaired int64 `json:",omitempty"`
+	// Move is nil unless the store is being moved, or the node still names the previous one.
+	Move *StoreMove `json:",omitempty"`
 }
+
+// StoreMove is the move of tiered storage to another object store.
+type StoreMove struct {
+	State    MoveState
+	From, To string
+	// RemainingBytes is about the size of the records that are not verified in the new store yet.
+	RemainingBytes int64
+	// WaitsFor are the nodes that have not been restarted with both stores.
+	WaitsFor []protocol.NodeID
+}
+
+// MoveState is the phase of a StoreMove. The values are part of JSON output.
+type MoveState string
+
+// The phases, in order.
+const (
+	MoveWaiting MoveState = "waiting" // the previous store is the active one
+	MoveCopying MoveState = "copying" // the new one is, but lacks earlier objects
+	MoveDone    MoveState = "done"
+)
 
 // TieringProblem is something that an operator must know.
 type TieringProblem struct {

@@ -60,7 +60,7 @@ func startLife(n *node, p *sim.Process, server check.Server) *life {
 		OnDeliver: p.OnDeliver, AdjustLog: r.adjustLog, JournalSize: journalSize, Ready: func() { l.ready = true }, Failed: l.failed,
 		SizeScale: r.plan.WritePath.Scale,
 	}
-	r.connectBucket(p, &c)
+	r.connectBucket(n, p, &c)
 	if r.configure != nil {
 		r.configure(n, &c)
 	}

@@ -154,6 +154,9 @@ func (m *nemesis) heal() {
 		n.heal()
 	}
 	m.mend()
+	if m.storeMover != nil {
+		m.storeMover.finish()
+	}
 }
 
 // mend makes the network between the nodes whole.

@@ -31,14 +31,15 @@ const (
 
 // run is one world: the nodes of a cluster and their clients.
 type run struct {
-	world  *sim.World
-	nodes  []*node // by id
-	net    *sim.Network
-	bucket *sim.Bucket // nil without Plan.Tiering
-	plan   Plan
-	stage  *workload.Stage
-	env    *workload.Simulated
-	crypto io.Reader
+	world      *sim.World
+	nodes      []*node // by id
+	net        *sim.Network
+	bucket     *sim.Bucket // nil without Plan.Tiering
+	storeMover *storeMover // nil without Tiering.Moves
+	plan       Plan
+	stage      *workload.Stage
+	env        *workload.Simulated
+	crypto     io.Reader
 
 	lives       int // of all nodes
 	leaders     map[leadership]protocol.NodeID
@@ -140,6 +141,9 @@ func newRun(seed uint64, plan Plan, trace io.Writer) *run {
 	}
 	if plan.Tiering != nil {
 		r.bucket, r.uploaded = newBucket(w), map[protocol.TopicPartition]int64{}
+		if plan.Tiering.Moves {
+			r.storeMover = newStoreMover(r)
+		}
 	}
 	r.env = &workload.Simulated{World: w, Network: r.net}
 	for i := range plan.Nodes {

@@ -53,6 +53,7 @@ func All() []Scenario {
 		{"tiered", "any of the swarms with tiered topics and a faulty object store: uploads catch up", Tiered},
 		{"tiered-operator", "operator with tiered topics, and restores of the whole cluster", TieredOperator},
 		{"tiered-combined", "combined with tiered topics: the object store counts as a copy", TieredCombined},
+		{"tiered-move", "tiered, while the store is copied, moved and deleted: no record is lost", tieredMove},
 		{"tiered-deposed", "a deposed leader resumes an upload: it must not change the remote log", tieredDeposed},
 		{"streams-stale-leader", "tasks restore their stores from a deposed leader: results are exact",
 			streamsStaleLeader},

@@ -5,7 +5,8 @@ package scenarios
 var Sometimes = map[string][]string{
 	"swarm": sometimesAlone, "cluster": sometimesTogether, "shares": sometimesShared, "balancing": sometimesBalanced,
 	"operator": sometimesOperated(), "schemas": sometimesRegistered, "combined": sometimesCombined,
-	"tiered": sometimesTiered, "backup": sometimesBackedUp, "backup-restore": sometimesRestored,
+	"tiered-move": sometimesMoved,
+	"tiered":      sometimesTiered, "backup": sometimesBackedUp, "backup-restore": sometimesRestored,
 	"gray":       sometimesGray(),
 	"long-links": {"sometimes: partition: records arrive while more replica fetches wait"},
 }

@@ -22,10 +22,18 @@ type Tiering struct {
 	Faults sim.BucketFaults
 	// The means of the times between outages for all nodes, for one node, and periods of 403. Zero means never.
 	Outages, Unreachable, Denials time.Duration
+	// Moves adds a second store, and an operator who moves between the two.
+	Moves bool
 }
 
 // Tiered is any of the swarms with tiered topics, short local retention and a faulty object store.
 func Tiered(seed uint64, trace io.Writer) *Result {
+	r := RunPlan(seed, drawTieredPlan(seed), trace)
+	r.Scenario = "tiered"
+	return r
+}
+
+func drawTieredPlan(seed uint64) Plan {
 	plan, s := DrawPlan(seed), sim.NewStream(seed, "tiered")
 	switch seed % 8 {
 	case 0:
@@ -48,9 +56,7 @@ func Tiered(seed uint64, trace io.Writer) *Result {
 	}
 	plan.Clients.Tiered, plan.Tiering = []float64{0.7, 1, 1}[s.IntN(3)], drawTiering(s)
 	plan.Span = min(plan.Span, 12*time.Second)
-	r := RunPlan(seed, plan, trace)
-	r.Scenario = "tiered"
-	return r
+	return plan
 }
 
 // drawCompactedCluster makes a plan one of compacted topics with replicas.
@@ -95,7 +101,7 @@ func drawTiering(s *sim.Stream) *Tiering {
 func (t *Tiering) settings() []protocol.ConfigEntry {
 	interval := strconv.FormatInt(t.Limits.UploadInterval.Milliseconds(), 10)
 	return []protocol.ConfigEntry{
-		{Key: "remote.storage.url", Value: "file:///simulated"},
+		{Key: "remote.storage.url", Value: firstStore},
 		{Key: "remote.log.manager.task.interval.ms", Value: "200"},
 		{Key: "remote.storage.upload.interval.ms", Value: interval},
 	}
@@ -109,10 +115,13 @@ func newBucket(w *sim.World) *sim.Bucket {
 }
 
 // connectBucket gives a process its client of the object store, if the run has one.
-func (r *run) connectBucket(p *sim.Process, c *broker.Config) {
+func (r *run) connectBucket(n *node, p *sim.Process, c *broker.Config) {
 	if r.bucket != nil {
 		c.ObjectStore = r.bucket.Client(p)
 		c.AdjustRemote = func(l *partition.RemoteLimits) { *l = r.plan.Tiering.Limits }
+	}
+	if r.storeMover != nil {
+		r.storeMover.connect(n, p, c)
 	}
 }
 
@@ -120,6 +129,9 @@ func (r *run) connectBucket(p *sim.Process, c *broker.Config) {
 func (m *nemesis) breakBucket() {
 	b, t := m.bucket, m.plan.Tiering
 	b.Faults = t.Faults
+	if t.Moves {
+		m.every("bucket/move", moveStep, m.storeMover.step)
+	}
 	m.every("bucket/outage", t.Outages, func(s *sim.Stream) {
 		b.Down = true
 		m.world.After(s.Exp(time.Second), func() { b.Down = false })
@@ -137,7 +149,7 @@ func (m *nemesis) breakBucket() {
 // inBucket reports whether an object has the batch of an acknowledged send.
 func (r *run) inBucket(op *check.Op) bool {
 	base := binary.BigEndian.AppendUint64(nil, uint64(op.Offset))
-	for key, b := range r.bucket.Objects() {
+	for key, b := range r.storedObjects {
 		if !strings.HasPrefix(key, "shared/") && !strings.Contains(key, op.Key.Topic.String()) {
 			continue
 		}
@@ -198,6 +210,9 @@ func (r *run) tieringPending(expected func(partition.RemoteProblem) bool) (err e
 		if err != nil {
 			return err
 		}
+	}
+	if r.storeMover != nil {
+		return r.storeMover.deleteIfMoved()
 	}
 	return nil
 }

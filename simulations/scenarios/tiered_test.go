@@ -22,3 +22,5 @@ func TestTiered(t *testing.T) {
 func TestTieredOperator(t *testing.T) { each(t, "tiered-operator", 4) }
 
 func TestTieredCombined(t *testing.T) { each(t, "tiered-combined", 4) }
+
+func TestTieredMove(t *testing.T) { each(t, "tiered-move", 4) }

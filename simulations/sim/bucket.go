@@ -121,6 +121,13 @@ func (b *Bucket) create(key string, data []byte) error {
 	return nil
 }
 
+// CopyFrom adds the objects of another bucket whose keys are free, at once.
+func (b *Bucket) CopyFrom(other *Bucket) {
+	for key, data := range other.Objects() {
+		_ = b.create(key, data) // fails only for a taken key
+	}
+}
+
 // Remove deletes objects at once.
 func (b *Bucket) Remove(keys []string) {
 	for _, key := range keys {

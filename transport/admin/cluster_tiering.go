@@ -25,6 +25,7 @@ type TieringReport struct {
 	Brokers  []TieringBroker  `json:"brokers" doc:"empty for Apache Kafka and earlier releases"`
 	Problems []TieringProblem `json:"problems"`
 	Missing  []MissingNode    `json:"missing_nodes,omitempty" doc:"nodes whose status is unknown"`
+	Move     *TieringMove     `json:"move,omitempty" doc:"absent unless the store is being moved"`
 }
 
 // TieringBroker is the status of one broker. Counters reset when it starts.
@@ -83,6 +84,8 @@ func (p TieringProblem) Concerns(topic string, tiered bool) bool {
 
 const endTiering = "remote.storage.enable=false and remote.log.delete.on.disable=true"
 
+const repairsItself = "wait if the cluster's backup has the records; otherwise "
+
 // tieringAdvice is the next step for each kind of problem.
 var tieringAdvice = map[status.TieringProblemKind]string{
 	"unconfigured": "set remote.storage.url on the broker as on the others, and restart it",
@@ -91,10 +94,11 @@ var tieringAdvice = map[status.TieringProblemKind]string{
 	"unsupported":  "use a store with conditional writes (If-None-Match) and consistent reads",
 	"foreign":      "check remote.storage.url; if the other cluster is gone for good: troupe cluster tiering claim",
 	"mismatch": "check remote.storage.url and restore the store; " +
-		"or continue without what is missing: troupe cluster tiering claim",
-	"corrupt": "restore the object from a backup or an earlier version of it",
-	"missing": "restore the object from a backup or an earlier version of it, and check the store's lifecycle rules",
-	"lost": "to accept the loss, delete the records up to the end of the gap: " +
+		"if it is lost, continue with what is left and what the backup has: troupe cluster tiering claim",
+	"corrupt":      repairsItself + "restore the object or an earlier version of it",
+	"missing":      repairsItself + "restore the object or an earlier version of it; check the store's lifecycle rules",
+	"move_blocked": "change what the reason names; the cluster keeps its present store meanwhile",
+	"lost": repairsItself + "accept the loss by deleting the records up to the end of the gap: " +
 		"troupe topic trim TOPIC -p PARTITION --to OFFSET",
 	"set_aside": "the records may have been acknowledged; to delete them: troupe cluster tiering discard TOPIC",
 	"unowned":   "check whether the cluster metadata was restored from a backup that is older than the topic",
@@ -167,6 +171,7 @@ func (r *TieringReport) add(node int32, s status.Tiering) {
 		UploadLag: s.UploadLag.Seconds(), Requests: s.Requests, Errors: s.Errors, Uploaded: s.Uploaded,
 		Downloaded: s.Downloaded, CacheBytes: s.CacheBytes, CacheHits: s.CacheHits, CacheMisses: s.CacheMisses,
 	})
+	r.addMove(s.Move)
 	for _, p := range s.Problems {
 		row := TieringProblem{
 			Node: node, Kind: string(p.Kind), Task: p.Task, Topic: p.Topic, Partition: -1, Reason: p.Reason,

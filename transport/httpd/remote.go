@@ -32,6 +32,7 @@ func remoteMetrics(out chan<- prometheus.Metric, s partition.RemoteStatus) {
 	gauge := func(name, help string, v float64) { row{name: name, help: help}.gauge(out, v) }
 	counter("troupe_remote_uploaded_bytes_total", "Bytes uploaded to the object store.", s.Uploaded)
 	counter("troupe_remote_downloaded_bytes_total", "Bytes downloaded from the object store.", s.Downloaded)
+	counter("troupe_remote_repaired_bytes_total", "Bytes of lost records taken from the backup.", s.Repaired)
 	counter("troupe_remote_cache_hits_total", "Remote chunks that were read ahead of their reader.", s.CacheHits)
 	counter("troupe_remote_cache_misses_total", "Remote chunks that a reader had to wait for.", s.CacheMisses)
 	gauge("troupe_remote_cache_bytes", "Size of the download cache, in bytes.", float64(s.CacheBytes))

@@ -26,7 +26,7 @@ func clusterTiering(a *shell.App) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.AddCommand(tieringClaim(a), tieringDiscard(a))
+	cmd.AddCommand(tieringClaim(a), tieringDiscard(a), tieringMoveStatus(a))
 	return shell.PrintsTable(a, cmd, tieringTable, func(ctx context.Context, _ []string) (admin.TieringReport, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.TieringReport, error) {
 			r, err := c.DescribeTiering(ctx)
@@ -55,6 +55,9 @@ func tieringTable(r admin.TieringReport) [][]string {
 	}
 	for _, n := range r.Missing {
 		out = append(out, []string{display.Decimal(n.ID), "unknown"})
+	}
+	if r.Move != nil {
+		out = append(out, moveRows(r.Move)...)
 	}
 	if len(r.Problems) > 0 {
 		out = append(append(out, nil), tieringProblemRows(r.Problems)...)
@@ -102,7 +105,8 @@ func planClaim(ctx context.Context, c *admin.Client) (s claimedStore, _ error) {
 	report, err := c.DescribeTiering(ctx)
 	for _, p := range report.Problems {
 		if p.Kind == "mismatch" && p.Node == b.Node {
-			s.Risk = "the catalog is incomplete, so uploaded records that it no longer names are lost"
+			s.Risk = "the catalog is incomplete, so uploaded records that it no longer names are lost, " +
+				"unless the backup has them"
 		}
 	}
 	return s, err
@@ -115,8 +119,8 @@ func tieringClaim(a *shell.App) *cobra.Command {
 		Long: "Only one cluster writes to an object store. A cluster that was restored from a backup or copied, or\n" +
 			"that finds the store's catalog incomplete, only reads until you claim the store for it.\n\n" +
 			"Any other cluster that uses the store then becomes read-only: it uploads and deletes nothing. Data\n" +
-			"that is missing from the store stays missing, so check remote.storage.url and restore the store first.\n" +
-			"It needs ALTER on the cluster.",
+			"that is missing from the store comes back only from the backup, so check remote.storage.url and restore\n" +
+			"the store first. It needs ALTER on the cluster.",
 		Example: "  troupe cluster tiering claim --dry-run",
 	}
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")

@@ -511,8 +511,11 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 // localView returns the leader's own files, which are all that followers copy, and notes in out if there is more.
 func localView(h *view.Handle, out *protocol.PulledPartition) *view.View {
 	v := h.View()
-	if view.OfView(v).Remote != nil {
+	if r := view.OfView(v).Remote; r != nil {
 		out.Tiered, out.RemoteStart = true, v.LogStartOffset
+		if r.Provisional { // followers would remember the offsets below it as deleted
+			out.RemoteStart = min(r.Deleted, v.LogStartOffset)
+		}
 	}
 	return v.Local()
 }

@@ -24,6 +24,8 @@ type Remote struct {
 	// Confirmed says that the partition's current leader has confirmed the head.
 	// Invariant: Confirmed implies Head != nil and Seen.Owned.
 	Confirmed bool
+	// Provisional says that another owner of the store may have deleted the head, so the start offset can go back.
+	Provisional bool
 	// Undecided says that the replica is elected, but has yet to compare its log with the head.
 	Undecided bool
 

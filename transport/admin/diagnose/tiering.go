@@ -66,9 +66,14 @@ func (h *Report) noteTiering(r admin.TieringReport) {
 			h.unknownOn(n.ID, check, fmt.Sprintf("the status of node %d", n.ID), errors.New(n.Error))
 		}
 	}
-	if len(configured) > 0 && len(r.Problems)+len(r.Missing) == 0 {
-		h.pass(check, "no problems reported by "+display.Count(len(configured), "node"))
+	if len(configured) == 0 || len(r.Problems)+len(r.Missing) > 0 {
+		return
 	}
+	detail := "no problems reported by " + display.Count(len(configured), "node")
+	if r.Move != nil {
+		detail += "; " + r.Move.String()
+	}
+	h.pass(check, detail)
 }
 
 // tieringFacts is what the brokers report of one topic's tiered storage, or why that is unknown.

@@ -115,6 +115,9 @@ func hideTiering(s *partition.RemoteStatus, describe, alter bool, visible func(t
 	if !describe {
 		s.Store = ""
 	}
+	if !describe && s.Move != nil {
+		s.Move.From, s.Move.To = "", ""
+	}
 	for i := range s.Problems {
 		p := &s.Problems[i]
 		named := p.Topic != "" && visible(p.Topic)

@@ -3,11 +3,13 @@ package optional
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/partition"
@@ -29,9 +31,10 @@ type Tiered struct {
 	AdjustRemote func(*partition.RemoteLimits)
 
 	// These are zero without remote.storage.url.
-	limits  partition.RemoteLimits
-	stores  *restore.Stores
-	Storage *partition.RemoteStorage
+	limits    partition.RemoteLimits
+	stores    *restore.Stores
+	locations protocol.StoreLocations
+	Storage   *partition.RemoteStorage
 }
 
 // Start must run before the partition host, which removes the marker of a clean shutdown from logDir.
@@ -51,8 +54,17 @@ func (r *Tiered) Start(logDir env.FS) error {
 	if err != nil {
 		return err
 	}
+	var backups env.ObjectStore
+	if s.Bool(config.BackupEnable) {
+		backups, err = r.stores.Open(s.BackupURL())
+		if err != nil {
+			return err
+		}
+	}
+	r.locations = config.StoreLocations(s.Values().Static)
 	r.Storage, err = partition.StartRemoteStorage(r.System, partition.RemoteStorageConfig{
 		Node: s.NodeID, Table: r.Table, Store: objects, Location: r.stores.TieredURL,
+		Own: objects.Own, Previous: objects.Previous, Backup: backups, Series: r.backupSeries,
 		CacheFS: logDir, CacheBytes: s.Int("remote.storage.cache.bytes"),
 		Limits: r.limits, Interval: s.Duration("remote.log.manager.task.interval.ms"),
 		CleanStart: storage.ClosedCleanly(logDir),
@@ -93,6 +105,9 @@ func (r *Tiered) metadata() partition.RemoteMetadata {
 		Ready: true, Supported: img.Level() >= image.LevelTiering && img.Term().ID != 0, Cluster: r.Cluster,
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),
 		Housekeeper: len(live) > 0 && live[0] == r.Node, Live: live, Restoring: CheckRestoring(img) != nil,
+		Records: img.Level() >= image.LevelActiveStore, Active: img.ActiveStore(), Stores: img.StoresInUse(r.locations),
+		Nodes:        func() []partition.RemoteNodeStores { return nodeStores(img) },
+		MoveObstacle: func() string { return r.moveObstacle(img) },
 		Topic: func(id protocol.TopicID) partition.RemoteTopic {
 			t, ok := img.TopicByID(id)
 			if !ok {
@@ -107,6 +122,35 @@ func (r *Tiered) metadata() partition.RemoteMetadata {
 			img.EachTopic(func(t *image.Topic) bool { return !config.IsTiered(t.Config) || yield(t.ID, t.Name) })
 		},
 	}
+}
+
+func nodeStores(img *image.Image) (all []partition.RemoteNodeStores) {
+	for _, node := range img.Nodes() {
+		stores, known := controller.StoresOf(img, node.ID)
+		all = append(all, partition.RemoteNodeStores{Node: node.ID, StoreLocations: stores, Known: known})
+	}
+	return all
+}
+
+// moveObstacle names the tables that a move would leave behind. Their metadata has absolute paths.
+func (r *Tiered) moveObstacle(img *image.Image) string {
+	if r.Settings.String(config.IcebergURL)+r.Settings.String(config.IcebergRESTURL) != "" {
+		return ""
+	}
+	for t := range img.EachTopic {
+		if config.IsIceberg(t.Config) {
+			return fmt.Sprintf("Iceberg tables do not move with the store: set %s=%s/iceberg to keep them there, or "+
+				"to another place to build them again", config.IcebergURL, strings.TrimSuffix(r.stores.TieredURL(), "/"))
+		}
+	}
+	return ""
+}
+
+// backupSeries returns the series that the cluster has recorded, or nothing.
+func (r *Tiered) backupSeries() string {
+	text, _ := config.Find(r.Images.Load().DefaultBrokerConfig(), config.BackupSeries)
+	series, _, _ := strings.Cut(text, " ")
+	return series
 }
 
 func (r *Tiered) uploads() partition.RemoteUploads {

@@ -5,6 +5,7 @@
 package bucket
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"sync/atomic"
@@ -31,10 +32,16 @@ func (o Operation) String() string { return [...]string{"put", "get", "list", "d
 // Bucket is a store with its counters. Any goroutine may use it.
 type Bucket struct {
 	Store env.ObjectStore
+	// Suspects, unless nil, gets the extents that could not be read.
+	Suspects *Suspects
+	// CountsIn, unless nil, is the bucket whose counters include this one's requests.
+	CountsIn *Bucket
 
 	Requests, Errors     [Operations]atomic.Int64
 	Uploaded, Downloaded atomic.Int64 // bytes
 }
+
+func (b *Bucket) counters() *Bucket { return cmp.Or(b.CountsIn, b) }
 
 // Step is a callback on its way to an actor, which must call Run. Each request in flight causes one.
 type Step struct {
@@ -107,9 +114,9 @@ func (c Client) Offload(work func() error, then func(error)) {
 
 // finish counts a request. A missing object and a taken key are results, not failures of the store.
 func (c Client) finish(op Operation, err error, then func()) {
-	c.bucket.Requests[op].Add(1)
+	c.bucket.counters().Requests[op].Add(1)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
-		c.bucket.Errors[op].Add(1)
+		c.bucket.counters().Errors[op].Add(1)
 	}
 	c.Resume(then)
 }
@@ -118,7 +125,7 @@ func (c Client) finish(op Operation, err error, then func()) {
 func (c Client) Create(key string, data []byte, then func(error)) {
 	c.bucket.Store.Create(c.prefix+key, data, func(err error) {
 		if err == nil {
-			c.bucket.Uploaded.Add(int64(len(data)))
+			c.bucket.counters().Uploaded.Add(int64(len(data)))
 		}
 		c.finish(Put, err, func() { then(err) })
 	})
@@ -127,7 +134,7 @@ func (c Client) Create(key string, data []byte, then func(error)) {
 // Read is env.ObjectStore.Read.
 func (c Client) Read(key string, limit int64, then func([]byte, error)) {
 	c.bucket.Store.Read(c.prefix+key, limit, func(data []byte, err error) {
-		c.bucket.Downloaded.Add(int64(len(data)))
+		c.bucket.counters().Downloaded.Add(int64(len(data)))
 		c.finish(Get, err, func() { then(data, err) })
 	})
 }
@@ -136,7 +143,7 @@ func (c Client) Read(key string, limit int64, then func([]byte, error)) {
 func (c Client) ReadAt(key string, offset int64, into []byte, then func(error)) {
 	c.bucket.Store.ReadAt(c.prefix+key, offset, into, func(err error) {
 		if err == nil {
-			c.bucket.Downloaded.Add(int64(len(into)))
+			c.bucket.counters().Downloaded.Add(int64(len(into)))
 		}
 		c.finish(Get, err, func() { then(err) })
 	})

@@ -46,14 +46,18 @@ func (c Client) Page(tp protocol.TopicPartition, e tiering.Extent, then func([]t
 func (c Client) Extent(tp protocol.TopicPartition, e tiering.Extent, then func(error), use func([]byte) error) {
 	memory := buffer.Get(int(e.Size), nil)
 	data := memory.Bytes()[:e.Size]
+	finish := func(err error) {
+		c.bucket.Suspects.Note(tp, e, err)
+		then(err)
+	}
 	c.ReadAt(e.Key(tp), int64(e.Position), data, func(err error) {
 		if err != nil {
-			then(err) // the request may still write to the memory, so it is not reused
+			finish(err) // the request may still write to the memory, so it is not reused
 			return
 		}
 		c.Offload(func() error {
 			defer memory.Release()
 			return use(data)
-		}, then)
+		}, finish)
 	})
 }

@@ -34,12 +34,13 @@ const (
 	Stopped      Kind = "stopped"      // an actor has failed
 	Exposed      Kind = "exposed"      // the store has records of a secret topic in clear
 	Secret       Kind = "secret"       // a topic is tiered, but is not uploaded because it is secret
+	MoveBlocked  Kind = "move_blocked" // the store cannot move until the operator changes something
 )
 
 // Kinds lists them all.
 var Kinds = []Kind{
 	Unconfigured, Unavailable, Denied, Unsupported, Foreign, Mismatch, Corrupt, Missing, Lost, SetAside, Unowned,
-	Behind, Stopped, Exposed, Secret,
+	Behind, Stopped, Exposed, Secret, MoveBlocked,
 }
 
 // Problem is something that an operator must know.

@@ -230,7 +230,7 @@ func (d *downloader) reportBroken() {
 	d.broken = slices.DeleteFunc(d.broken, func(en *entry) bool {
 		h := catalog.Head(en.partition)
 		obsolete := en.state == ready || h == nil || h.Deleted || h.Start >= en.extent.End ||
-			d.entries[keyOf(en.extent)] != en
+			d.entries[keyOf(en.extent)] != en || d.Bucket.Suspects.Cleared(en.partition, en.extent)
 		if !obsolete && en.broken && found[en.partition] == nil {
 			found[en.partition] = fmt.Errorf("offsets %d to %d cannot be read: %w",
 				en.extent.Base, en.extent.End-1, en.err)

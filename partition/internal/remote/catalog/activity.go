@@ -6,6 +6,7 @@ package catalog
 //	commit:    idle -> writingEntry -> readingLog -> idle
 //	heartbeat: idle -> notingStore, then a commit
 //	claim:     a read -> claiming, then a commit unless the cluster owns the catalog
+//	move:      idle -> moving -> readingLog -> moving -> idle
 //
 // A failure leads from any activity to idle.
 type activity uint8
@@ -16,6 +17,7 @@ const (
 	writingEntry          // encodes and creates the next entry
 	notingStore           // waits for the controller to change the metadata
 	claiming              // salvages the catalog, and records it in the metadata
+	moving                // writes a snapshot to a new store
 )
 
 // access is the state of the access check, which runs beside the activity.

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -45,6 +46,8 @@ type actor struct {
 	access   access
 	reading
 	ownership
+	placement
+	switching
 
 	// Invariant: a request stays queued or in flight until its Done is called, which happens once.
 	commits   []*Commit
@@ -77,6 +80,7 @@ func (a *actor) Receive(ctx *actors.Context, msg any) {
 	case actors.Started:
 		a.ctx = ctx
 		a.store = bucket.NewClient(ctx, a.Bucket)
+		a.target = bucket.NewClient(ctx, a.Own)
 		ctx.After(startTick, tick{})
 	case tick:
 		if a.Metadata().Ready {
@@ -94,6 +98,8 @@ func (a *actor) Receive(ctx *actors.Context, msg any) {
 		a.commits = append(a.commits, m)
 	case *Claim:
 		a.claims = append(a.claims, m)
+	case *MoveProgress:
+		a.noteProgress(m, 0)
 	case *RaiseEpoch:
 		a.epochs = append(a.epochs, m.UsedEpoch)
 	case *protocol.RemoteStoreNoted:
@@ -114,6 +120,7 @@ func (a *actor) EndTurn(ctx *actors.Context) {
 	if a.access.needsCheck() && now >= a.checkAt {
 		a.check()
 	}
+	a.followMove(meta)
 	if len(a.epochs) > 0 {
 		a.note(&protocol.NoteRemoteStore{Epochs: a.epochs}, func(error) {}) // replicas ask again
 		a.epochs = nil
@@ -125,9 +132,13 @@ func (a *actor) EndTurn(ctx *actors.Context) {
 	if !state.Writable {
 		a.finish(a.take(), nil, a.Handle.WhyReadOnly())
 	}
-	switch writes := now >= a.writeAt; {
+	switch writes := now >= max(a.writeAt, a.pausedUntil); {
 	case len(a.claims) > 0:
 		a.claim(meta)
+	case a.readOutdated(meta):
+		a.read(nil, func(error) {})
+	case a.switchDue(meta):
+		a.switchStore(meta)
 	case writes && len(a.commits) > 0:
 		a.write(a.take(), false)
 	case a.readDue(meta):
@@ -151,7 +162,10 @@ func (a *actor) publish(meta Metadata) *State {
 	if c := a.catalog; c != nil && (meta.Store.ID == "" || meta.Store.ID == c.Store) {
 		s.Catalog = c
 		s.Read = a.lastRead
-		s.Owned = a.mismatch == nil && owns(meta, c)
+		s.Owned = a.mismatch == nil && owns(meta, c) && a.isRecorded(meta, c)
+		if !owns(meta, c) {
+			s.Fork = c.ForkSince(meta.Active.Claim, meta.Active.ForkEpoch)
+		}
 		s.Writable = a.mayWrite(meta) && meta.Store.ID == c.Store
 	}
 	a.reportOwner(meta)
@@ -183,6 +197,9 @@ func (a *actor) check() {
 	})
 }
 
+// errConflict is the error of a change that another one has overtaken. It can be repeated at once.
+var errConflict = errors.New("the active store has just changed")
+
 // note sends a request to the controller.
 func (a *actor) note(m *protocol.NoteRemoteStore, then func(error)) {
 	a.replies[a.ctx.Request(a.Controller(), m, controllerTimeout)] = then
@@ -193,6 +210,10 @@ func (a *actor) replied(id uint64, fault protocol.Fault) {
 	delete(a.replies, id)
 	if !fault.Failed() {
 		then(nil)
+		return
+	}
+	if fault.Code == protocol.InvalidUpdateVersion {
+		then(errConflict)
 		return
 	}
 	then(&bucket.Error{Kind: bucket.Unavailable, Reason: "the controller: " + fault.Code.Name() + " " + fault.Reason})

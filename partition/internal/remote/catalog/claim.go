@@ -33,7 +33,7 @@ func (a *actor) claim(meta Metadata) {
 			done(a.Handle.WhyReadOnly())
 		case a.mismatch != nil:
 			a.salvage(done)
-		case a.catalog == nil || owns(a.Metadata(), a.catalog):
+		case a.catalog == nil || owns(a.Metadata(), a.catalog) && a.mayUseLocation(a.Metadata()):
 			done(nil)
 		default:
 			a.takeOver(a.catalog, a.catalog.Sequence+1, done)
@@ -43,7 +43,7 @@ func (a *actor) claim(meta Metadata) {
 
 // salvage takes over the newest state that can still be read, from the store or from this node's memory.
 func (a *actor) salvage(done func(error)) {
-	a.list(0, nil, func(sequences []int64, err error) {
+	list(a.store, 0, nil, func(sequences []int64, err error) {
 		if err != nil {
 			done(err)
 			return
@@ -51,7 +51,7 @@ func (a *actor) salvage(done func(error)) {
 		sequences = sequences[max(0, int64(len(sequences))-4*a.SnapshotEvery):]
 		entries := make([]*tiering.Entry, len(sequences))
 		bucket.Each(len(sequences), entryReads, func(i int, next func(error)) {
-			a.download(sequences[i], &entries[i], func(err error) {
+			download(a.store, sequences[i], &entries[i], func(err error) {
 				if isDamage(err) || errors.Is(err, fs.ErrNotExist) {
 					err = nil
 				}
@@ -81,7 +81,7 @@ func (a *actor) takeOverSalvaged(base *tiering.Catalog, last int64, done func(er
 	if base == nil {
 		base = tiering.NewCatalog(a.random() + a.random())
 	}
-	last = max(last, base.Sequence, a.Metadata().Store.Sequence)
+	last = max(last, base.Sequence, a.Metadata().Store.Sequence, a.Metadata().Active.Sequence)
 	a.takeOver(base, (last/a.SnapshotEvery+1)*a.SnapshotEvery, done)
 }
 
@@ -91,7 +91,9 @@ func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)
 	if a.mismatch == nil {
 		store.Sequence = base.Sequence
 	}
-	a.note(&protocol.NoteRemoteStore{Store: store, Replace: true}, func(err error) {
+	meta := a.Metadata()
+	fork := base.ForkSince(meta.Active.Claim, meta.Active.ForkEpoch)
+	a.note(&protocol.NoteRemoteStore{Store: store, Replace: true, Active: claimed(meta, fork)}, func(err error) {
 		if err != nil {
 			done(err)
 			return
@@ -99,6 +101,9 @@ func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)
 		header, reopened := a.header(base, a.Metadata()), reopenAll(a.Metadata())
 		header.Sequence = sequence
 		header.Claim = base.Claim + 1
+		if fork != 0 {
+			header.Forks = append(slices.Clip(header.Forks), tiering.Fork{Claim: header.Claim, Epoch: fork})
+		}
 		if a.mismatch != nil {
 			header.Era = a.random()[:8]
 		}
@@ -119,6 +124,25 @@ func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)
 			})
 		})
 	})
+}
+
+// claimed returns the active store in which any entry of this node's store can be recorded; nil below feature level 5.
+func claimed(meta Metadata, fork protocol.LeaderEpoch) *protocol.ActiveStore {
+	if !meta.Records {
+		return nil
+	}
+	s := meta.Active
+	s.Version++
+	if !s.IsAt(meta.location()) {
+		s.Locations = []string{meta.location()}
+	}
+	s.Entries = nil
+	s.Sequence = 0
+	s.ClaimEpoch = max(s.ClaimEpoch, fork)
+	if s.Move.Copying() { // the claimed catalog may name other objects
+		s.Move = protocol.StoreMove{From: s.Move.From}
+	}
+	return &s
 }
 
 // reopenAll covers the tiered partitions whose heads were in lost entries, or that the former owner has deleted.

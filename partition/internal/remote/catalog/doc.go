@@ -13,4 +13,10 @@
 //
 // A copy can be younger than the last entry. So a cluster that starts without proof of a clean shutdown lets one
 // interval pass, in which an original that still runs shows itself.
+//
+// # The active store
+//
+// From feature level 5 on, a read ends by having its last entry recorded in the cluster metadata, and only then
+// publishes it. So of two copies of a store only one can go on (record.go), and one change of the metadata moves the
+// catalog (move.go).
 package catalog

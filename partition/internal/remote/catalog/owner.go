@@ -34,13 +34,16 @@ func owns(meta Metadata, c *tiering.Catalog) bool {
 // mayCreate reports whether the bucket is empty, and the cluster has used none.
 func (a *actor) mayCreate(meta Metadata) bool {
 	return a.access.allowsWrites() && meta.Supported && meta.Store.ID == "" && a.lastRead > 0 &&
-		a.catalog == nil && a.failure == nil && a.mismatch == nil
+		len(meta.Active.Entries) == 0 && a.catalog == nil && a.failure == nil && a.mismatch == nil
 }
 
-func (a *actor) mayWrite(meta Metadata) bool {
+func (a *actor) mayWrite(meta Metadata) bool { return a.access.allowsWrites() && a.mayContinue(meta) }
+
+// mayContinue reports whether the next entry is this cluster's to write.
+func (a *actor) mayContinue(meta Metadata) bool {
 	c := a.catalog
-	if c == nil || !a.access.allowsWrites() || a.failure != nil || a.mismatch != nil || !meta.Supported ||
-		!owns(meta, c) || meta.Store.ID != "" && meta.Store.ID != c.Store {
+	if c == nil || a.failure != nil || a.mismatch != nil || !meta.Supported || !owns(meta, c) ||
+		meta.Store.ID != "" && meta.Store.ID != c.Store || !a.isRecorded(meta, c) || !a.mayUseLocation(meta) {
 		return false
 	}
 	// Writing needs no new read first: if the original has written meanwhile, the sequence is taken.
@@ -63,23 +66,30 @@ func (h *Handle) WhyReadOnly() error {
 
 // compare returns why a catalog that was found, or its absence, is not what the cluster has used. known is the one
 // that the node has read before.
-func compare(found, known *tiering.Catalog, recorded protocol.RemoteStore) error {
+func compare(found, known *tiering.Catalog, meta Metadata) error {
+	recorded := meta.Store
 	mismatch := func(format string, args ...any) error {
+		if meta.elsewhere() {
+			return errElsewhere(meta, fmt.Sprintf(format, args...))
+		}
 		return &bucket.Error{Kind: bucket.Mismatch, Reason: fmt.Sprintf(format, args...) +
 			": check remote.storage.url and restore the store, or continue without it and " + claimAdvice}
 	}
-	seen := recorded.Sequence
+	seen := max(recorded.Sequence, meta.Active.Sequence)
 	if known != nil && found != nil && known.Store == found.Store && known.Claim >= found.Claim {
 		seen = max(seen, known.Sequence)
 	}
 	switch {
-	case recorded.ID == "":
+	case recorded.ID == "" && len(meta.Active.Entries) == 0:
 	case found == nil:
 		return mismatch("the store has no catalog, but this cluster has uploaded to catalog %s", recorded.ID)
-	case found.Store != recorded.ID:
+	case recorded.ID != "" && found.Store != recorded.ID:
 		return mismatch("the store has catalog %s, but this cluster has uploaded to %s", found.Store, recorded.ID)
 	case found.Sequence < seen:
 		return mismatch("the catalog ends with entry %d, but this cluster has seen entry %d", found.Sequence, seen)
+	case owns(meta, found) && found.Standing(meta.Active) == tiering.Diverged:
+		return mismatch("the catalog does not continue entry %d of this cluster, so the brokers do not all reach "+
+			"the same store", meta.Active.Sequence)
 	}
 	return nil
 }
@@ -98,6 +108,10 @@ func (a *actor) reportOwner(meta Metadata) {
 	} else {
 		a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono())
 		foreign = whyForeign(c, meta, a.ctx.Mono()-a.foreignSince)
+	}
+	if foreign == nil && !a.mayUseLocation(meta) {
+		foreign = errElsewhere(meta, fmt.Sprintf("the nodes %v still name the active one",
+			tiering.Users(meta.Active, meta.Nodes())))
 	}
 	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign))
 }

@@ -36,6 +36,11 @@ type reading struct {
 	failedAt time.Duration
 	// storeAtRead is the ID that the metadata had when the last read began.
 	storeAtRead string
+	// locationAtRead is where the last read began, and ownedAtRead whether its result needed no further metadata.
+	locationAtRead string
+	ownedAtRead    bool
+	// recorded is the ID of the last entry that is known to be in the metadata's active store.
+	recorded string
 
 	// Reads are numbered from 1. Invariant: none of these numbers decreases.
 	wanted    int64 // the highest that was requested
@@ -52,6 +57,20 @@ func (a *actor) readDue(meta Metadata) bool {
 		meta.Store.ID != a.storeAtRead && (a.catalog == nil || a.catalog.Store != meta.Store.ID)
 }
 
+// readOutdated reports whether the metadata has changed what the last read means.
+func (a *actor) readOutdated(meta Metadata) bool {
+	switch {
+	case a.Handle.begun.Load() == 0 || !meta.Records:
+		return false
+	case meta.location() != a.locationAtRead:
+		return true
+	case a.failure != nil || a.mismatch != nil || a.catalog == nil:
+		return false
+	}
+	return meta.elsewhere() && meta.Active.Version != a.versionAtLastRead ||
+		!a.ownedAtRead && owns(meta, a.catalog) && !a.isRecorded(meta, a.catalog)
+}
+
 // awaitRead keeps a slow store from holding up those who wait for a read.
 func (a *actor) awaitRead() {
 	if a.wanted > max(a.awaited, a.attempted) {
@@ -63,11 +82,13 @@ func (a *actor) awaitRead() {
 // read brings the catalog up to date. own is an entry that this node has just created.
 func (a *actor) read(own *tiering.Entry, then func(error)) {
 	number := a.Handle.begun.Add(1)
-	recorded := a.Metadata().Store
+	meta := a.Metadata()
 	a.activity = readingLog
-	a.storeAtRead = recorded.ID
+	a.storeAtRead = meta.Store.ID
+	a.locationAtRead = meta.location()
+	a.versionAtLastRead = meta.Active.Version
 	a.awaitRead()
-	a.tail(own, func(found *tiering.Catalog, err error) {
+	a.follow(meta, own, func(found *tiering.Catalog, mismatch, err error) {
 		a.activity = idle
 		a.readAt = a.ctx.Mono() + a.Interval
 		retries := a.retriesSoon(err)
@@ -87,10 +108,12 @@ func (a *actor) read(own *tiering.Entry, then func(error)) {
 			a.readAt = a.ctx.Mono() + min(a.Interval, retryMax/5)
 		default:
 			a.failure = nil
-			a.mismatch = compare(found, a.catalog, recorded)
+			a.mismatch = mismatch
 			if a.mismatch == nil {
 				a.catalog = found
 				a.lastRead = number
+				now := a.Metadata()
+				a.ownedAtRead = now.Records && found != nil && owns(now, found)
 			}
 		}
 		if a.mismatch != nil {
@@ -99,9 +122,34 @@ func (a *actor) read(own *tiering.Entry, then func(error)) {
 		if a.firstReadAt == 0 && a.catalog != nil {
 			a.firstReadAt = a.ctx.Mono()
 		}
-		a.Report(a.ctx, taskRead, a.failure)
+		if !retries || !errors.Is(err, errUnrecorded) { // a new controller needs a moment
+			a.Report(a.ctx, taskRead, a.failure)
+		}
 		a.publish(a.Metadata())
 		then(errors.Join(a.failure, a.mismatch))
+	})
+}
+
+// follow finds the store's catalog, compares it with the metadata from before that, and has its last entry recorded.
+func (a *actor) follow(meta Metadata, own *tiering.Entry, then func(c *tiering.Catalog, mismatch, err error)) {
+	known := a.catalog
+	if a.mismatch != nil {
+		known = nil
+	}
+	a.tail(known, own, func(found *tiering.Catalog, err error) {
+		if a.Metadata().location() != meta.location() { // the requests may have reached both stores
+			err = errUnrecorded
+		}
+		if err != nil {
+			then(nil, nil, err)
+			return
+		}
+		a.observe(found, meta)
+		if mismatch := compare(found, a.catalog, meta); mismatch != nil {
+			then(nil, mismatch, nil)
+			return
+		}
+		a.record(found, 0, func(c *tiering.Catalog, err error) { then(c, nil, err) })
 	})
 }
 
@@ -121,15 +169,14 @@ func isDamage(err error) bool {
 }
 
 // tail reads the entries after the known one, or the whole catalog if they do not continue it.
-func (a *actor) tail(own *tiering.Entry, then func(*tiering.Catalog, error)) {
-	known := a.catalog
+func (a *actor) tail(known *tiering.Catalog, own *tiering.Entry, then func(*tiering.Catalog, error)) {
 	a.incomplete = false
-	if known == nil || a.mismatch != nil {
+	if known == nil {
 		a.load(then)
 		return
 	}
 	snapshot := known.Sequence - known.Sequence%a.SnapshotEvery
-	a.list(snapshot, nil, func(sequences []int64, err error) {
+	list(a.store, snapshot, nil, func(sequences []int64, err error) {
 		older, _ := slices.BinarySearch(sequences, known.Sequence)
 		sequences = sequences[older:]
 		n := int64(len(sequences))
@@ -155,7 +202,7 @@ func (a *actor) tail(own *tiering.Entry, then func(*tiering.Catalog, error)) {
 
 // load reads the last snapshot and the entries after it. The catalog is nil if the bucket has none.
 func (a *actor) load(then func(*tiering.Catalog, error)) {
-	a.list(0, nil, func(sequences []int64, err error) {
+	list(a.store, 0, nil, func(sequences []int64, err error) {
 		if err != nil || len(sequences) == 0 {
 			then(nil, err)
 			return
@@ -172,12 +219,12 @@ func (a *actor) load(then func(*tiering.Catalog, error)) {
 }
 
 // list appends the sequences of the entries from one on.
-func (a *actor) list(from int64, sequences []int64, then func([]int64, error)) {
+func list(store bucket.Client, from int64, sequences []int64, then func([]int64, error)) {
 	after := ""
 	if from > 0 {
 		after = tiering.EntryKey(from - 1)
 	}
-	a.store.List(tiering.CatalogPrefix, after, entriesListed, func(objects []env.Object, err error) {
+	store.List(tiering.CatalogPrefix, after, entriesListed, func(objects []env.Object, err error) {
 		had := len(sequences)
 		for _, o := range objects {
 			if sequence, ok := tiering.ParseEntryKey(o.Key); ok {
@@ -188,7 +235,7 @@ func (a *actor) list(from int64, sequences []int64, then func([]int64, error)) {
 			then(sequences, err)
 			return
 		}
-		a.list(sequences[len(sequences)-1]+1, sequences, then)
+		list(store, sequences[len(sequences)-1]+1, sequences, then)
 	})
 }
 
@@ -203,7 +250,7 @@ func (a *actor) replay(
 			done(nil)
 			return
 		}
-		a.download(sequences[i], &entries[i], done)
+		download(a.store, sequences[i], &entries[i], done)
 	}, func(err error) {
 		if err != nil {
 			then(nil, err)
@@ -216,14 +263,14 @@ func (a *actor) replay(
 	})
 }
 
-func (a *actor) download(sequence int64, into **tiering.Entry, then func(error)) {
+func download(store bucket.Client, sequence int64, into **tiering.Entry, then func(error)) {
 	key := tiering.EntryKey(sequence)
-	a.store.Read(key, tiering.EntryBytesMax, func(data []byte, err error) {
+	store.Read(key, tiering.EntryBytesMax, func(data []byte, err error) {
 		if err != nil {
 			then(err)
 			return
 		}
-		a.store.Offload(func() (err error) {
+		store.Offload(func() (err error) {
 			*into, err = tiering.DecodeEntry(sequence, data)
 			if err != nil {
 				return fmt.Errorf("%s: %w", key, err)

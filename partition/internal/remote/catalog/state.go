@@ -21,6 +21,14 @@ type Metadata struct {
 	Position  protocol.MetadataPosition
 	Includes  func(protocol.MetadataPosition) bool
 	Store     protocol.RemoteStore
+	// Records says that the feature level has an active store. The functions below it may be nil otherwise.
+	Records bool
+	Active  protocol.ActiveStore
+	// Stores are this node's, and Nodes returns those of all registered nodes.
+	Stores protocol.StoreLocations
+	Nodes  func() []tiering.NodeStores
+	// MoveObstacle returns what else in the cluster keeps the store from moving, with the remedy, or "".
+	MoveObstacle func() string
 	// Restoring says that the cluster is being restored from a backup, so no original can use its part of the store.
 	Restoring bool
 	// Housekeeper is true on one live node, which does the work that belongs to no leader.
@@ -52,12 +60,16 @@ type State struct {
 	// Read is the number of the read that Catalog is from. Attempted is that of the last one that has ended, or that
 	// takes too long to wait for.
 	Read, Attempted int64
+	// Fork is the first leader epoch that the cluster may not share with another owner of the catalog, or 0.
+	Fork protocol.LeaderEpoch
 }
 
 // Seen is the part of a State that concerns one partition. Unlike a State, it keeps no other heads in memory.
 type Seen struct {
-	Head                             *tiering.Head
-	Claim                            int32
+	Head  *tiering.Head
+	Claim int32
+	// Fork is the first leader epoch that may stand for other records in the head than in this cluster, or 0.
+	Fork                             protocol.LeaderEpoch
 	Loaded, Attempted, Unused, Owned bool
 }
 
@@ -67,6 +79,9 @@ func (s *State) For(tp protocol.TopicPartition) Seen {
 	if seen.Loaded {
 		seen.Head = s.Catalog.Head(tp)
 		seen.Claim = s.Catalog.Claim
+	}
+	if seen.Head != nil {
+		seen.Fork = s.Catalog.ForkSince(seen.Head.Claim, s.Fork)
 	}
 	return seen
 }
@@ -113,6 +128,13 @@ type (
 		actors.Unrefused
 		protocol.UsedEpoch
 	}
+	// MoveProgress replaces the progress of a move in the metadata, unless that has changed. Done is as for Commit.
+	MoveProgress struct {
+		actors.Unrefused
+		Moves    int32
+		Was, Now protocol.StoreMove
+		Done     func(error)
+	}
 	// Claim makes this cluster the owner of the catalog, or of what is left of it. Done is called as for Commit.
 	Claim struct {
 		actors.Unrefused
@@ -122,10 +144,11 @@ type (
 
 // Config is what the actor needs of its node.
 type Config struct {
-	Handle     *Handle
-	Bucket     *bucket.Bucket
-	Metadata   func() Metadata
-	Controller func() actors.PID
+	Handle *Handle
+	// Bucket is the active store. Own is that of remote.storage.url, also before a move to it.
+	Bucket, Own *bucket.Bucket
+	Metadata    func() Metadata
+	Controller  func() actors.PID
 	// Interval is the time between reads, and between the entries of an idle cluster.
 	Interval      time.Duration
 	SnapshotEvery int64

@@ -33,7 +33,12 @@ type Header struct {
 	Metadata Position `json:"metadata"`
 	// Claim counts how often an operator has taken the bucket over.
 	Claim int32 `json:"claim"`
-	// Era begins the names of writers. It changes when entries were lost, so their objects never count as settled.
+	// Forks has one element for each claim by a cluster that may be a copy.
+	Forks []Fork `json:"forks,omitempty"`
+	// Moves counts how often the catalog has moved to another store.
+	Moves int32 `json:"moves,omitempty"`
+	// Era begins the names of writers. It changes when entries were lost, so their objects never count as settled, and
+	// with a move, so that no object in the previous store is committed.
 	Era string `json:"era"`
 	// Tickets has the last ticket of each writer.
 	Tickets map[string]int64 `json:"tickets"`
@@ -137,7 +142,7 @@ func (c *Catalog) Next(header Header, commits []Commit, snapshot bool) Outcome {
 	out, edited := Outcome{Applied: make([]bool, len(commits))}, map[protocol.TopicPartition]*Head{}
 	for i, commit := range commits {
 		if t := commit.Ticket; t.Number != 0 {
-			if t.Number <= header.Tickets[t.Writer] {
+			if t.Number <= header.Tickets[t.Writer] || c.Moves > 0 && !strings.HasPrefix(t.Writer, c.Era+"_") {
 				continue
 			}
 			header.Tickets[t.Writer] = t.Number
@@ -164,7 +169,7 @@ func (c *Catalog) Next(header Header, commits []Commit, snapshot bool) Outcome {
 	return out
 }
 
-// Has reports whether an entry was among those that the last Apply added.
+// Has reports whether an entry is among the last ones of the catalog.
 func (c *Catalog) Has(id string) bool { return slices.Contains(c.recent, id) }
 
 func (c *Catalog) edit(edited map[protocol.TopicPartition]*Head, e Edit, header Header) bool {

@@ -193,6 +193,8 @@ type Replace struct {
 	Old, New []Extent
 	// Keeps says that New still reaches every object that Old does.
 	Keeps bool
+	// Epochs are those of the new extents, if the head may lack them.
+	Epochs format.Epochs
 }
 
 func (r Replace) apply(h *Head, by Leadership, sequence int64) bool {
@@ -205,6 +207,7 @@ func (r Replace) apply(h *Head, by Leadership, sequence int64) bool {
 		h.releaseExtents(r.Old, sequence)
 	}
 	h.Extents = slices.Concat(h.Extents[:from], r.New, h.Extents[to:])
+	h.learnEpochs(r.Epochs)
 	h.dropBelowStart(sequence)
 	return true
 }

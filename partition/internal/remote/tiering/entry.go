@@ -84,6 +84,9 @@ func Apply(c *Catalog, entries ...*Entry) (*Catalog, error) {
 	if c != nil {
 		next.Header = c.Header
 		maps.Copy(next.heads, c.heads)
+		next.recent = slices.Clone(c.recent[max(0, len(c.recent)-entriesRecorded):])
+	} else if len(entries) > 0 {
+		next.recent = []string{entries[0].Previous}
 	}
 	for i, e := range entries {
 		follows := e.Sequence == next.Sequence+1 && e.Previous == next.ID && e.Store == next.Store

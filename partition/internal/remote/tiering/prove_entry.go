@@ -58,11 +58,13 @@ func ProveEntry(base *Catalog, e *Entry, commits []Commit) error {
 
 func proveHeader(base *Catalog, e *Entry) error {
 	claims := e.Claim == base.Claim+1
-	mayLeaveGap := claims && e.Snapshot
+	moves := e.Moves == base.Moves+1
+	mayLeaveGap := (claims || moves) && e.Snapshot
+	newEra := e.Era != base.Era && !moves
 	switch {
 	case e.Store != base.Store || e.Previous != base.ID || e.Sequence != base.Sequence+1 && !mayLeaveGap:
 		return fmt.Errorf("it does not follow entry %d", base.Sequence)
-	case !claims && base.Sequence >= 0 && (e.Cluster != base.Cluster || e.Claim != base.Claim || e.Era != base.Era):
+	case !claims && base.Sequence >= 0 && (e.Cluster != base.Cluster || e.Claim != base.Claim || newEra):
 		return errors.New("the owner changes without a claim")
 	}
 	for writer, number := range base.Tickets {

@@ -46,7 +46,7 @@ type listing struct {
 
 func (a *auditor) round() {
 	state := a.Catalog.State()
-	if !a.Metadata().Housekeeper {
+	if meta := a.Metadata(); !meta.Housekeeper || meta.Active.Move.Copying() { // the mover reads every object
 		a.queue = nil
 		a.passAt = 0
 		a.suspects = nil
@@ -90,6 +90,7 @@ func (a *auditor) audit(tp protocol.TopicPartition, h *tiering.Head, read int64,
 		h = &tiering.Head{Partition: tp}
 	}
 	a.walk(tp, h.Extents, max(h.Start, was.extent.Base), func(e tiering.Extent, err error) {
+		a.Bucket.Suspects.Note(tp, e, err)
 		switch kind := bucket.KindOf(err); {
 		case err == nil:
 			delete(a.suspects, tp)
@@ -163,7 +164,9 @@ func (a *auditor) probe(tp protocol.TopicPartition, e tiering.Extent, done func(
 		}
 		*l = listing{prefix: prefix, sizes: make(map[string]int64, len(objects))}
 		for _, o := range objects {
-			l.sizes[o.Key] = o.Size
+			if !o.Archived {
+				l.sizes[o.Key] = o.Size
+			}
 		}
 		if len(objects) == keysListed {
 			l.last = objects[keysListed-1].Key

@@ -5,6 +5,8 @@
 //   - The compactor compacts remote records, one partition at a time.
 //   - The sweeper deletes garbage. It works on one node of the cluster.
 //   - The auditor, on the same node, looks for objects that are missing.
+//   - The mover, on the same node, copies the objects of a previous store.
+//   - The repairer replaces records that the store has lost with those of the backup.
 //   - The restorer gives restored partitions their heads, and copies the objects that these borrow from a backup.
 //   - The notifier tells replicas that the catalog has changed for them.
 //

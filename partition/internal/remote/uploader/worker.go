@@ -34,11 +34,16 @@ type Node struct {
 	Interval time.Duration // between rounds that are not urgent
 	Settings func() Settings
 	Metadata func() catalog.Metadata
+	// Own and Previous are the two stores of a move, whichever is active.
+	Own, Previous *bucket.Bucket
+	Backup        OpenBackup // nil without backups
 
 	// Problems has one element for each actor.
-	Problems [7]bucket.Problems
+	Problems [9]bucket.Problems
 	// PendingBytes is the size of the records that wait for their upload, and Lag how long the oldest have waited.
 	PendingBytes, Lag atomic.Int64
+	// Repaired counts the bytes that were taken from the backup.
+	Repaired atomic.Int64
 
 	quota      bucket.Quota
 	compacting atomic.Pointer[compacting]
@@ -72,6 +77,11 @@ func (n *Node) Specs() []actors.Spec {
 		spec(4, NotifierName, tick, func(w *worker) func() { return notifier{w}.round }),
 		spec(5, "remote-auditor", n.Interval, func(w *worker) func() { return (&auditor{worker: w}).round }),
 		spec(6, RestorerName, tick, newRestorer),
+		spec(7, "remote-mover", tick, func(w *worker) func() { return (&mover{worker: w}).round }),
+		spec(8, "remote-repairer", n.Interval, func(w *worker) func() {
+			w.role = "p" // the restorer has its first letter
+			return (&repairer{worker: w}).round
+		}),
 	}
 }
 

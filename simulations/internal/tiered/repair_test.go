@@ -1,0 +1,108 @@
+package tiered
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
+	"github.com/troupe-broker/troupe/simulations/troupetest"
+)
+
+func withBackup(t *testing.T) []troupetest.Option {
+	return []troupetest.Option{
+		troupetest.Set("backup.enable", "true"), troupetest.Set("backup.url", "file://"+t.TempDir()),
+		troupetest.Set("backup.encryption.key", strings.Repeat("k", 32)), troupetest.Set("backup.interval.ms", "100"),
+	}
+}
+
+// awaitPoint waits for a restore point that has begun after this call.
+func (w *world) awaitPoint() {
+	w.Helper()
+	for range 2 {
+		now := time.Now().UnixMilli()
+		testkit.Until(w, "there is a new restore point", func() bool {
+			s, _ := w.Node(1).BackupStatus()
+			return s.Latest.Time > now
+		})
+	}
+}
+
+// awaitRepair waits until the store has every record again.
+func (w *world) awaitRepair() {
+	w.Helper()
+	testkit.Until(w, "records are repaired", func() bool { return w.status(1).Repaired > 0 })
+	w.awaitRounds()
+	w.awaitHealthy(1)
+}
+
+func TestALostStoreIsRefilledFromTheBackup(t *testing.T) {
+	for name, c := range map[string]struct {
+		lost  string
+		claim bool
+	}{"all": {".", true}, "the catalog": {"catalog", true}, "the records": {"topics", false}} {
+		t.Run(name, func(t *testing.T) {
+			w := filled(t, withBackup(t)...)
+			w.bounce(1)                       // a second leader epoch
+			w.produce(numbered(300, 6000)...) // enough for a page
+			w.awaitRemoteOnly()
+			w.deleteBefore(55)
+			w.awaitPoint()
+			w.Stop(1)
+			w.must(os.RemoveAll(filepath.Join(w.bucket, c.lost)))
+			w.Restart(1)
+			w.produce(numbered(6000, 6010)...)
+			if c.claim {
+				w.awaitProblem("mismatch")
+				w.claim()
+			}
+			w.awaitRepair()
+			w.expect(55, 6010)
+			w.awaitPoint()
+		})
+	}
+}
+
+func TestACorruptObjectIsRepairedForItsReader(t *testing.T) {
+	w := create(t, nil, withBackup(t)...)
+	aborting := w.dial(kgo.TransactionalID("aborts"))
+	w.must(aborting.BeginTransaction())
+	w.must(aborting.ProduceSync(w.ctx, numbered(0, 99)...).FirstErr())
+	w.awaitPoint() // the backup has the records before their marker
+	w.must(aborting.EndTransaction(w.ctx, kgo.TryAbort))
+	testkit.Until(w, "the marker is written", func() bool { return w.offset(latest) == 100 })
+	w.produce(numbered(100, 200)...)
+	w.awaitRemoteOnly()
+	w.awaitPoint()
+	path := w.firstChunk(w.bucket)
+	w.must(os.WriteFile(path, make([]byte, len(w.objects()[path])), 0o600))
+	w.expect(100, 200) // franz-go retries
+	w.awaitRepair()
+}
+
+func TestARepairBringsBackNoDeletedKey(t *testing.T) {
+	w := create(t, nil, withBackup(t)...)
+	w.produce(keyed(numbered(0, 300))...)
+	w.produce(append([]*kgo.Record{{Key: []byte("0")}}, keyed(numbered(0, 400))[300:]...)...)
+	w.awaitRemoteOnly()
+	w.awaitPoint()
+	w.set("cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "delete.retention.ms=0")
+	testkit.Until(w, "the value and its tombstone are gone", func() bool { return len(w.read(400)) == 399 })
+	w.set("cleanup.policy=delete")
+	w.awaitRounds()
+	w.Stop(1)
+	w.must(os.Remove(w.firstChunk(w.bucket)))
+	w.Restart(1)
+	w.awaitRepair()
+	values := map[string][]byte{}
+	for _, r := range w.read(400) {
+		values[string(r.Key)] = r.Value
+	}
+	if values["0"] != nil || values["1"] == nil {
+		t.Errorf("the deleted key has %q, and the next one %q", values["0"], values["1"])
+	}
+}
