@@ -3,6 +3,7 @@ package tiered
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -91,7 +92,10 @@ func TestARepairBringsBackNoDeletedKey(t *testing.T) {
 	w.awaitRemoteOnly()
 	w.awaitPoint()
 	w.set("cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "delete.retention.ms=0")
-	testkit.Until(w, "the value and its tombstone are gone", func() bool { return len(w.read(400)) == 399 })
+	testkit.Until(w, "the value and its tombstone are gone", func() bool {
+		w.produce(kgo.KeyStringRecord("filler", "x")) // each pass needs a dirty chunk
+		return !slices.ContainsFunc(w.read(400), func(r *kgo.Record) bool { return string(r.Key) == "0" })
+	})
 	w.set("cleanup.policy=delete")
 	w.awaitRounds()
 	w.Stop(1)
