@@ -1,6 +1,9 @@
 package partition
 
 import (
+	"errors"
+
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/status"
 )
@@ -34,4 +37,21 @@ func moveStatus(meta RemoteMetadata, heads []*tiering.Head) *status.StoreMove {
 		}
 	}
 	return s
+}
+
+// CheckOwned fails unless the node's store is known to be the cluster's active one. The error may be ErrCatalogWaits.
+func (r *RemoteStorage) CheckOwned() error {
+	if r == nil {
+		return errNoRemoteStorage
+	}
+	state := r.catalog.State()
+	for _, p := range r.catalog.Problems.List() {
+		if p.Kind == bucket.Mismatch || p.Kind == bucket.Foreign {
+			return errors.New(p.Reason)
+		}
+	}
+	if state.Owned {
+		return nil
+	}
+	return r.catalog.WhyReadOnly()
 }

@@ -55,6 +55,8 @@ var icebergTopicKeys = []Key{
 		Doc: "Target size of the table's data files, in bytes."},
 	{Name: "iceberg.on.data.loss", Type: String, Default: "stop", Valid: oneOf("stop", "continue"), Enforced: true,
 		Doc: "Whether the table stops or continues when records are deleted from the topic before it has them."},
+	{Name: "iceberg.claim.from", Type: String, Default: "", Enforced: true,
+		Doc: "Lets a copied or recovered cluster take over the table of its original, which the table's status names."},
 }
 
 var brokerIcebergKeys = []Key{

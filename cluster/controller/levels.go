@@ -131,6 +131,7 @@ var addedSettings = []struct {
 		"iceberg.on.data.loss",
 	}},
 	{image.LevelIceberg, protocol.ResourceBroker, []string{"log.iceberg.commit.interval.ms"}},
+	{image.LevelActiveStore, protocol.ResourceTopic, []string{"iceberg.claim.from"}},
 	{image.LevelDemotion, protocol.ResourceBroker, []string{
 		"auto.demotion.enable", "auto.demotion.slow.flush.ms", "auto.demotion.recovery.ms", config.StallTimeout,
 		config.MaintenanceLeavesISR,

@@ -108,6 +108,9 @@ func (w *writer) commit(ctx context.Context) (err error) {
 
 // plan returns the commit of a batch to the latest version of the table.
 func (w *writer) plan(ctx context.Context, b *sealed) (_ *table.Edit, err error) {
+	if err := w.checkOwner(ctx, w.table.Metadata); err != nil {
+		return nil, err
+	}
 	e := &table.Edit{Removed: map[string]bool{}}
 	e.Checkpoint, err = w.table.Checkpoint.Admit(b.Batch, now())
 	if err != nil {
@@ -142,6 +145,9 @@ func (w *writer) flush(ctx context.Context) error {
 		if err := errors.Join(w.checkTopic(ctx), w.table.Refresh(ctx)); err != nil {
 			return err
 		}
+	}
+	if err := w.keepOwner(ctx); err != nil {
+		return err
 	}
 	for w.hasBatch() { // twice if offsets have advanced since the batch was sealed
 		if err := w.commit(ctx); err != nil {

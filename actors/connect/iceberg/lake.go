@@ -50,11 +50,14 @@ type LakeConfig struct {
 	// Restore is the ID of the restore that began the cluster, if one did. Such a cluster has the topic IDs of its
 	// original, which may still be writing its tables.
 	Restore string
+	// Owner, unless nil, keeps copies of the cluster from writing to its tables.
+	Owner Owner
 }
 
 // Lake is the catalog, the store and the registry that tables share. It is safe for concurrent use.
 type Lake struct {
 	namespace, restore string
+	owner              Owner
 	external           bool
 	files              *catalog.Files
 	catalog            catalog.Catalog
@@ -69,7 +72,7 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 	s := lakeSettings.Filled(c.Settings)
 	l := &Lake{
 		namespace: s.Text("iceberg.namespace"), external: s.Text(restURL) != "", files: catalog.NewFiles(c.Store),
-		restore: c.Restore,
+		restore: c.Restore, owner: c.Owner,
 	}
 	l.registry, err = registryOf(s, c.Registry)
 	if err != nil {

@@ -74,6 +74,9 @@ func (w *writer) open(ctx context.Context, partitions []int32, starts map[connec
 	} else if err = w.load(ctx); errors.Is(err, catalog.ErrNoTable) {
 		err = nil
 	}
+	if err == nil && w.table != nil {
+		err = w.keepOwner(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -172,7 +175,7 @@ func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table
 		problem := "the table " + name.String()
 		switch p := m.Properties; {
 		case p[topicIDKey] == w.topicID && p[restoreKey] == w.lake.restore:
-			return nil
+			return w.checkOwner(ctx, m)
 		case p[topicIDKey] == w.topicID:
 			problem += " belongs to another cluster with this topic, of which one was restored from a backup"
 		case p[topicIDKey] == "":
@@ -221,6 +224,9 @@ func (w *writer) createTable(ctx context.Context, name catalog.Name, row *column
 	}
 	if w.lake.restore != "" {
 		properties[restoreKey] = w.lake.restore
+	}
+	if stamp := w.lake.stamp(); stamp != "" && name == w.name { // its dead letters follow it
+		properties[ownerKey] = stamp
 	}
 	return w.lake.catalog.Create(ctx, name, schema, properties)
 }

@@ -6,6 +6,7 @@ package tables
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/partition"
 )
 
 // metadataInterval is how soon a change of the metadata starts or stops a writer.
@@ -35,6 +37,7 @@ type Service struct {
 	mu      sync.Mutex
 	node    *node.Node    // nil before Run
 	lake    *iceberg.Lake // nil until its location is known
+	tiered  string        // the URL of the tiered storage that lake is in, or empty
 	runners map[protocol.TopicID]*runner
 }
 
@@ -98,6 +101,10 @@ var errStarting = connect.Retriable(errors.New("the broker does not know the loc
 func (s *Service) openLake() (*iceberg.Lake, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.lake != nil && s.tiered != "" && s.tiered != s.node.TieredStorageURL() { // the store has moved
+		s.lake.Close()
+		s.lake = nil
+	}
 	if s.lake != nil {
 		return s.lake, nil
 	} else if s.node == nil {
@@ -112,21 +119,36 @@ func (s *Service) openLake() (*iceberg.Lake, error) {
 	}
 	settings["iceberg.schema.registry.url"] = strings.Join(b.List("iceberg.schema.registry.url"), ",")
 	if settings[config.IcebergURL]+settings[config.IcebergRESTURL] == "" {
-		tiered := s.node.TieredStorageURL()
-		if tiered == "" {
+		s.tiered = s.node.TieredStorageURL()
+		if s.tiered == "" {
 			return nil, errStarting
 		}
-		settings[config.IcebergURL] = strings.TrimSuffix(tiered, "/") + "/iceberg"
+		settings[config.IcebergURL] = strings.TrimSuffix(s.tiered, "/") + "/iceberg"
 	}
 	c := iceberg.LakeConfig{Settings: settings, Store: restore.StoreConfig(b, ""), Registry: newRegistry(s.node, s.log)}
 	if r := s.node.Images().Load().ClusterRestore(); r != nil {
 		c.Restore = r.ID
 	}
+	c.Owner = owner{s.node.Images().Load}
 	lake, err := iceberg.NewLake(c)
 	if err == nil {
 		s.lake = lake
 	}
 	return lake, err
+}
+
+// checkStore fails while the tables are in tiered storage that is not this cluster's, or not its active store.
+func (s *Service) checkStore() error {
+	if s.settings.String(config.IcebergURL)+s.settings.String(config.IcebergRESTURL) != "" {
+		return nil
+	}
+	switch err := s.node.RemoteStorage().CheckOwned(); {
+	case errors.Is(err, partition.ErrCatalogWaits):
+		return errStarting
+	case err != nil:
+		return connect.Retriable(fmt.Errorf("tiered storage, which has the table: %w", err))
+	}
+	return nil
 }
 
 // Statuses implements node.Config.Tables.

@@ -27,10 +27,12 @@ type fixture struct {
 	service *Service
 }
 
-func start(t *testing.T, nodes int) *fixture {
+func start(t *testing.T, nodes int, options ...troupetest.Option) *fixture {
 	f := &fixture{T: t, dir: filepath.Join(t.TempDir(), "lake")}
-	f.cluster = troupetest.Start(t, troupetest.Nodes(nodes), troupetest.Set("iceberg.storage.url", "file://"+f.dir),
-		troupetest.Set("log.iceberg.commit.interval.ms", "100"))
+	f.cluster = troupetest.Start(t, append([]troupetest.Option{
+		troupetest.Nodes(nodes), troupetest.Set("iceberg.storage.url", "file://"+f.dir),
+		troupetest.Set("log.iceberg.commit.interval.ms", "100"),
+	}, options...)...)
 	f.client = f.dial()
 	f.admin = kadm.NewClient(f.client)
 	return f

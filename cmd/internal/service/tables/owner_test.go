@@ -1,0 +1,43 @@
+package tables
+
+import (
+	"maps"
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
+	"github.com/troupe-broker/troupe/simulations/troupetest"
+)
+
+func TestAColdCopyLeavesTheTableOfItsOriginalAloneUntilItIsClaimed(t *testing.T) {
+	t.Parallel()
+	dir, copied := t.TempDir(), t.TempDir()
+	original := start(t, 1, troupetest.Set("log.dirs", dir))
+	original.cluster.CreateTopic("orders", 1)
+	original.set("iceberg.enable", "true")
+	original.produce(original.client, 0, 2)
+	stop := original.run()
+	original.awaitRows(2)
+	stop()
+	original.cluster.Stop(1)
+	original.check(os.CopyFS(copied, os.DirFS(dir)))
+	original.cluster.Restart(1)
+	stop = original.run()
+	original.awaitRows(2) // it stays idle
+	stop()
+	before := testkit.ReadFiles(original.dir)
+
+	f := start(t, 1, troupetest.Set("log.dirs", copied), troupetest.Set("iceberg.storage.url", "file://"+original.dir))
+	f.produce(f.client, 0, 1)
+	f.run()
+	advice := f.awaitProblem(protocol.TableStopped, "belongs to another cluster").Advice
+	if !maps.Equal(before, testkit.ReadFiles(original.dir)) {
+		t.Error("the copy has changed the table")
+	}
+	f.set("iceberg.claim.from", regexp.MustCompile(`from=(\S+);`).FindStringSubmatch(advice)[1])
+	f.awaitRows(3)
+	original.run()
+	original.awaitProblem(protocol.TableStopped, "belongs to another cluster")
+}
