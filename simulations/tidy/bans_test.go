@@ -70,6 +70,7 @@ var grants = []struct{ where, what, why string }{
 var threaded = []string{
 	"actors", "actors/buffer", "actors/env", "actors/internal/s3client", "actors/actortest", "actors/invariant",
 	"actors/streams/instance", "actors/testkit", "actors/connect", "transport", "cmd", "simulations",
+	"actors/internal/cloudhttp",
 }
 
 // singleFile narrows threaded again: these are below one of them and stay single-threaded all the same.
@@ -83,6 +84,7 @@ var singleThreaded = []string{
 var earthly = []string{
 	"actors/env", "actors/internal/s3client", "actors/actortest", "actors/streams/disk", "actors/streams/instance",
 	"actors/testkit", "actors/connect", "transport", "cmd", "simulations",
+	"actors/internal/cloudhttp",
 }
 
 type spared struct{ used map[int]bool }

@@ -50,7 +50,7 @@ var rooms = map[string][]string{
 	},
 	"actors/streams/disk": {"actors/streams", "actors/streams/instance", "actors/streams/state"},
 
-	"actors/internal/s3client": {"actors/env/bounded"},
+	"actors/internal/s3client": {"actors/env/awsauth", "actors/env/bounded", "actors/internal/cloudhttp"},
 	"actors/env/objectstore":   {"actors/env", "actors/internal/s3client"},
 
 	// Connectors know the interfaces, not who runs them; none of it knows a broker.

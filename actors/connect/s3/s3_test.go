@@ -22,7 +22,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
-	"github.com/troupe-broker/troupe/actors/internal/s3client"
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
@@ -484,7 +484,7 @@ func TestObjectsThatAreHalfCompleteTakeNoMore(t *testing.T) {
 }
 
 func TestWhatAServerSendsTakesBoundedMemory(t *testing.T) {
-	content := strings.Repeat(strings.Repeat(" ", pollBytes/2)+"\n", s3client.ResponseMax/(pollBytes/2))
+	content := strings.Repeat(strings.Repeat(" ", pollBytes/2)+"\n", cloudhttp.ResponseMax/(pollBytes/2))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.ServeContent(w, r, "", time.Now(), strings.NewReader(content))
 	}))

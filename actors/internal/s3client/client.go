@@ -7,8 +7,6 @@ package s3client
 import (
 	"cmp"
 	"context"
-	"errors"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strings"
@@ -18,18 +16,13 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/troupe-broker/troupe/actors/env/awsauth"
 	"github.com/troupe-broker/troupe/actors/env/bounded"
-	"github.com/troupe-broker/troupe/actors/env/sleep"
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 )
 
-const (
-	// ResponseMax bounds a response that is not an object, in bytes. A listing has 1,000 keys of up to 1 KiB.
-	ResponseMax = 16 << 20
-
-	attemptsDefault = 4
-	stallDefault    = 20 * time.Second
-	backoffFirst    = 100 * time.Millisecond // doubles with each attempt
-)
+// Credentials selects the keys that sign requests.
+type Credentials = awsauth.Credentials
 
 // Config describes a bucket and how to reach it.
 type Config struct {
@@ -55,15 +48,14 @@ type Config struct {
 // Client accesses one bucket.
 type Client struct {
 	// API and Objects are for requests that have no method here, and must be used inside Do. Responses of API are
-	// limited to ResponseMax; Objects is for downloads.
+	// limited to cloudhttp.ResponseMax; Objects is for downloads.
 	API, Objects *minio.Core
 
 	config        Config
-	pool          *pool
-	credentials   *credentialCache
+	pool          *cloudhttp.Pool
+	credentials   *awsauth.Provider
 	probe         checksumProbe
 	singleDeletes atomic.Bool // the server has no multi-object delete
-	cancel        context.CancelFunc
 }
 
 // New returns a client. It touches neither the network nor files.
@@ -72,15 +64,12 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.Region, config.Attempts = region, cmp.Or(config.Attempts, attemptsDefault)
-	c := &Client{config: config, pool: newPool(config.Proxy, config.Transport)}
-	var life context.Context
-	life, c.cancel = context.WithCancel(context.Background())
-	source := &credentialSource{config: config.Credentials, region: region, pool: c.pool}
-	c.credentials = newCredentialCache(life, source)
+	config.Region, config.Attempts = region, cmp.Or(config.Attempts, cloudhttp.Attempts)
+	c := &Client{config: config, pool: cloudhttp.NewPool(config.Proxy, config.Transport)}
+	c.credentials = awsauth.New(config.Credentials, region, c.pool)
 
-	var transport http.RoundTripper = stallGuard{c.pool, cmp.Or(config.Stall, stallDefault)}
-	transport = regionRouter{transport, region, c.credentials.value}
+	transport := cloudhttp.GuardStalls(c.pool, cmp.Or(config.Stall, cloudhttp.Stall))
+	transport = regionRouter{transport, region, c.credentials.Value}
 	signing := credentials.New(&cachedProvider{cache: c.credentials})
 	core := func(transport http.RoundTripper) (*minio.Core, error) {
 		core, err := minio.NewCore(endpoint.Host, &minio.Options{
@@ -94,10 +83,10 @@ func New(config Config) (*Client, error) {
 	}
 	c.Objects, err = core(transport)
 	if err == nil {
-		c.API, err = core(bounded.Answers(transport, ResponseMax))
+		c.API, err = core(bounded.Answers(transport, cloudhttp.ResponseMax))
 	}
 	if err != nil {
-		c.cancel()
+		c.credentials.Close()
 		return nil, err
 	}
 	return c, nil
@@ -105,16 +94,13 @@ func New(config Config) (*Client, error) {
 
 // Close cancels credential requests and closes idle connections. Other requests end with their contexts.
 func (c *Client) Close() {
-	c.cancel()
-	c.pool.closeIdle()
+	c.credentials.Close()
+	c.pool.CloseIdle()
 }
 
 // Keys returns the current credentials, to sign a request to another AWS service.
 func (c *Client) Keys(ctx context.Context) (credentials.Value, error) {
-	if err := c.credentials.ensure(ctx); err != nil {
-		return credentials.Value{}, err
-	}
-	return c.credentials.value(), nil
+	return c.credentials.Keys(ctx)
 }
 
 // Operation describes a request in errors.
@@ -127,34 +113,36 @@ type Operation struct {
 // Do obtains credentials and calls request, again with backoff after a transient failure. Its errors are of type
 // *Error.
 func (c *Client) Do(ctx context.Context, op Operation, request func(context.Context) error) error {
-	for attempt := 1; ; attempt++ {
-		err := c.credentials.ensure(ctx)
-		if err == nil {
-			err = request(ctx)
-		}
-		if err == nil {
-			return nil
-		}
-		failure := c.describe(ctx, op, err)
-		// The keys may have been rotated since they were read.
-		reread := failure.BadCredentials && attempt == 1 && c.credentials.invalidate()
-		if !failure.Transient && !reread || attempt >= c.config.Attempts {
-			return failure
-		}
-		backoff := backoffFirst << (attempt - 1)
-		if !sleep.For(ctx, backoff/2+rand.N(backoff/2)) {
-			return failure
-		}
-	}
+	return cloudhttp.Retry(ctx, c.config.Attempts, c.credentials.Cache, request, func(err error) *Error {
+		return c.describe(ctx, op, err)
+	})
 }
 
 // IsTransient reports whether the call that returned err may succeed later without the operator's help.
 func IsTransient(err error) bool { return Details(err).Transient }
 
+// Error is a failed call.
+type Error = cloudhttp.Error
+
 // Details returns the *Error in err, or an empty one.
-func Details(err error) *Error {
-	if failure, ok := errors.AsType[*Error](err); ok {
-		return failure
-	}
-	return &Error{}
+func Details(err error) *Error { return cloudhttp.Details(err) }
+
+// cachedProvider hands the cached keys to minio-go, which serializes the calls.
+type cachedProvider struct {
+	cache  *awsauth.Provider
+	served credentials.Value
 }
+
+// Retrieve implements credentials.Provider.
+func (p *cachedProvider) Retrieve() (credentials.Value, error) {
+	p.served = p.cache.Value()
+	return p.served, nil
+}
+
+// RetrieveWithCredContext implements credentials.Provider.
+func (p *cachedProvider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	return p.Retrieve()
+}
+
+// IsExpired implements credentials.Provider.
+func (p *cachedProvider) IsExpired() bool { return p.served != p.cache.Value() }

@@ -18,6 +18,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/signer"
+
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 )
 
 // mockURL is never dialed: the tests of this package replace the transport, and run on synctest's clock.
@@ -136,7 +138,7 @@ func (s trickle) Read(p []byte) (int, error) {
 }
 
 func TestSlowTransfersSurviveAndStalledOnesEnd(t *testing.T) {
-	for _, interval := range []time.Duration{stallDefault - time.Second, time.Hour} {
+	for _, interval := range []time.Duration{cloudhttp.Stall - time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newClient(t, staticKeys, transportFunc(func(r *http.Request) (*http.Response, error) {
 				link := trickle{r.Context(), interval}
@@ -153,7 +155,7 @@ func TestSlowTransfersSurviveAndStalledOnesEnd(t *testing.T) {
 			began := time.Now()
 			_, download := c.Read(t.Context(), "key", 10)
 			upload := c.Create(t.Context(), "key", make([]byte, 10))
-			if interval < stallDefault {
+			if interval < cloudhttp.Stall {
 				must(t, errors.Join(download, upload))
 				return
 			}

@@ -137,7 +137,7 @@ func TestAnonymousAccessEndsOnceThereWereCredentials(t *testing.T) {
 		}))
 		m.expectSigner(t, c, "")
 		outage = false
-		c.credentials.invalidate()
+		c.credentials.Invalidate()
 		m.expectSigner(t, c, "instance")
 		outage = true
 		time.Sleep(2 * time.Hour)
@@ -156,7 +156,7 @@ func TestAssumedRolesAreRefreshedAndOutliveAnOutageOfSTS(t *testing.T) {
 		after := func(d time.Duration, stsStatus int) {
 			time.Sleep(d)
 			m.stsStatus = stsStatus
-			must(t, c.credentials.ensure(t.Context()))
+			must(t, c.credentials.Ensure(t.Context()))
 			synctest.Wait()
 		}
 		m.expectSigner(t, c, "static+1")

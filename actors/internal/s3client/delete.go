@@ -5,15 +5,13 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"sync"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 )
 
-const (
-	actionDelete     = "s3:DeleteObject"
-	singleDeletesMax = 8 // concurrent requests of one call
-)
+const actionDelete = "s3:DeleteObject"
 
 // Delete removes objects, PageMax per request. A missing object is no error. An error names a key that failed.
 func (c *Client) Delete(ctx context.Context, keys []string) error {
@@ -26,7 +24,7 @@ func (c *Client) Delete(ctx context.Context, keys []string) error {
 				return err
 			}
 		}
-		if err := c.deleteEach(ctx, batch); err != nil {
+		if err := cloudhttp.DeleteEach(ctx, batch, c.deleteOne); err != nil {
 			return err
 		}
 		c.singleDeletes.Store(true)
@@ -68,20 +66,6 @@ func (c *Client) deleteBatch(ctx context.Context, keys []string) error {
 		}
 		return cmp.Or(first, ctx.Err())
 	})
-}
-
-func (c *Client) deleteEach(ctx context.Context, keys []string) error {
-	var workers sync.WaitGroup
-	errs := make([]error, min(singleDeletesMax, len(keys)))
-	for worker := range errs {
-		workers.Go(func() {
-			for i := worker; i < len(keys) && errs[worker] == nil; i += len(errs) {
-				errs[worker] = c.deleteOne(ctx, keys[i])
-			}
-		})
-	}
-	workers.Wait()
-	return cmp.Or(errs...)
 }
 
 func (c *Client) deleteOne(ctx context.Context, key string) error {

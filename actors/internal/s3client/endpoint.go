@@ -11,9 +11,9 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
-)
 
-const regionDefault = "us-east-1"
+	"github.com/troupe-broker/troupe/actors/env/awsauth"
+)
 
 // ParseEndpoint parses the URL of a server. Errors do not quote it, since it may contain a password.
 func ParseEndpoint(address string) (*url.URL, error) {
@@ -30,30 +30,14 @@ func ParseEndpoint(address string) (*url.URL, error) {
 // locate applies the defaults of Config.Endpoint and Config.Region.
 func locate(endpoint, region string) (*url.URL, string, error) {
 	if endpoint == "" {
-		u, err := ParseEndpoint("https://" + awsHost("s3", region))
+		u, err := ParseEndpoint("https://" + awsauth.Host("s3", region))
 		return u, region, err
 	}
 	u, err := ParseEndpoint(endpoint)
 	if err != nil {
 		return nil, "", err
 	}
-	return u, cmp.Or(region, s3utils.GetRegionFromURL(*u), regionDefault), nil
-}
-
-// awsHost returns the host of a service in a region, or its global host. Source: partitions.json of the AWS SDKs.
-func awsHost(service, region string) string {
-	if region == "" {
-		return service + ".amazonaws.com"
-	}
-	for prefix, domain := range map[string]string{
-		"cn-": "amazonaws.com.cn", "eusc-": "amazonaws.eu", "us-iso-": "c2s.ic.gov", "us-isob-": "sc2s.sgov.gov",
-		"eu-isoe-": "cloud.adc-e.uk", "us-isof-": "csp.hci.ic.gov",
-	} {
-		if strings.HasPrefix(region, prefix) {
-			return service + "." + region + "." + domain
-		}
-	}
-	return service + "." + region + ".amazonaws.com"
+	return u, cmp.Or(region, s3utils.GetRegionFromURL(*u), awsauth.DefaultRegion), nil
 }
 
 var (
@@ -83,11 +67,11 @@ func (t regionRouter) route(r *http.Request) *http.Request {
 	if scope := signingRegion.FindStringSubmatch(r.Header.Get("Authorization")); scope != nil {
 		region = scope[1]
 	}
-	if region == "" || region == regionDefault {
+	if region == "" || region == awsauth.DefaultRegion {
 		return r
 	}
 	r = r.Clone(r.Context())
-	r.Host = host[1] + awsHost(host[2], region)
+	r.Host = host[1] + awsauth.Host(host[2], region)
 	r.URL.Host = r.Host
 	r.Header.Del("Authorization")
 	r.Header.Del("X-Amz-Security-Token")

@@ -3,46 +3,17 @@ package s3client
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
-	"net/url"
 	"strings"
-	"unicode"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 )
-
-const messageMax = 400 // bytes of a server's text
-
-// Error is a failed call. Its text is one line without secrets.
-//
-// It wraps only fs.ErrNotExist (a missing object), fs.ErrExist, fs.ErrPermission, io.ErrUnexpectedEOF (an object that
-// is too short) or the cause of a cancellation. Wrapping the original error would make a missing token file look like
-// a missing object, and a broken connection like a short one.
-type Error struct {
-	Status         int    // of HTTP; 0 without a response
-	Code           string // of S3
-	Transient      bool   // the call may succeed later without the operator's help
-	BadCredentials bool   // credentials are missing or were rejected, as opposed to a denial by policy
-
-	text string
-	kind error
-}
-
-// Error implements error.
-func (e *Error) Error() string { return e.text }
-
-// Unwrap returns the sentinel error, if there is one.
-func (e *Error) Unwrap() error { return e.kind }
-
-// permanent returns an error that Do does not retry. kind may be nil.
-func permanent(kind error, format string, args ...any) *Error {
-	return &Error{kind: kind, text: fmt.Sprintf(format, args...)}
-}
 
 // keyError is the failure of one key in a request for many.
 type keyError struct {
@@ -60,48 +31,42 @@ func (c *Client) describe(ctx context.Context, op Operation, err error) *Error {
 		e = *known
 	} else if response, ok := errors.AsType[minio.ErrorResponse](err); ok {
 		e = c.describeResponse(op, response)
-	} else if cause := context.Cause(ctx); cause != nil {
-		e = Error{Transient: true, kind: cause, text: cause.Error()}
 	} else {
-		_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-		if request, ok := errors.AsType[*url.Error](err); ok {
-			err = request.Err // without the URL, which repeats the key
+		e = cloudhttp.Unanswered(ctx, err)
+		if s3utils.CheckValidBucketName(c.config.Bucket) != nil || s3utils.CheckValidObjectNamePrefix(op.Key) != nil {
+			e.Transient = false
 		}
-		misnamed := s3utils.CheckValidBucketName(c.config.Bucket) != nil ||
-			s3utils.CheckValidObjectNamePrefix(op.Key) != nil
-		e = Error{Transient: !untrusted && !misnamed && !errors.Is(err, http.ErrSchemeMismatch), text: err.Error()}
 	}
-	e.text = oneLine(fmt.Sprintf("%s s3://%s/%s: %s", op.Name, c.config.Bucket, op.Key, c.redact(e.text)))
+	e.Text = cloudhttp.OneLine(fmt.Sprintf("%s s3://%s/%s: %s", op.Name, c.config.Bucket, op.Key, c.redact(e.Text)))
 	return &e
 }
 
 func (c *Client) describeResponse(op Operation, r minio.ErrorResponse) Error {
-	e := Error{Status: r.StatusCode, Code: r.Code, Transient: transientStatus(r.StatusCode)}
-	message := c.redact(r.Error()) // before it is truncated, which could split a secret
-	message = strings.ToValidUTF8(message[:min(len(message), messageMax)], "")
+	e := Error{Status: r.StatusCode, Code: r.Code, Transient: cloudhttp.TransientStatus(r.StatusCode)}
+	message := cloudhttp.Excerpt(c.redact(r.Error()))
 	hint := ""
 	switch r.Code {
 	case "NoSuchKey":
 		if r.XMLName.Local == "" { // minio-go assumes this code for any 404, such as a proxy's
 			e.Code, message = "", "the response is not an S3 error: check the endpoint"
 		} else if op.Action == actionGet {
-			e.kind = fs.ErrNotExist
+			e.Kind = fs.ErrNotExist
 		}
 	case "NoSuchBucket":
 		message = fmt.Sprintf("bucket %q does not exist", c.config.Bucket)
 	case "PreconditionFailed":
-		e.kind = fs.ErrExist
+		e.Kind = fs.ErrExist
 	case "ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "SlowDown", "InternalError",
 		"ServiceUnavailable", "IncompleteBody", "BadDigest", "XAmzContentChecksumMismatch":
 		e.Transient = true
 	case "ExpiredToken", "TokenRefreshRequired":
-		e.kind, e.BadCredentials, hint = fs.ErrPermission, true, "the credentials have expired"
-		e.Transient = !c.credentials.value().Expiration.IsZero() // their source issues new ones
+		e.Kind, e.BadCredentials, hint = fs.ErrPermission, true, "the credentials have expired"
+		e.Transient = !c.credentials.Value().Expiration.IsZero() // their source issues new ones
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "InvalidTokenId", "InvalidSecurity":
-		e.kind, e.BadCredentials = fs.ErrPermission, true
+		e.Kind, e.BadCredentials = fs.ErrPermission, true
 		hint = "bad credentials: check the access key ID, secret access key and session token"
 	case "RequestTimeTooSkewed":
-		e.kind, e.Transient, hint = fs.ErrPermission, true, "check this machine's clock"
+		e.Kind, e.Transient, hint = fs.ErrPermission, true, "check this machine's clock"
 	case "PermanentRedirect", "AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException":
 		hint = "check the region"
 		if r.Region != "" {
@@ -109,44 +74,25 @@ func (c *Client) describeResponse(op Operation, r minio.ErrorResponse) Error {
 		}
 	default:
 		if r.Code == "AccessDenied" || e.Status == http.StatusForbidden || e.Status == http.StatusUnauthorized {
-			e.kind, hint = fs.ErrPermission, "the request needs the IAM action "+op.Action
-			if c.credentials.value().AccessKeyID == "" {
+			e.Kind, hint = fs.ErrPermission, "the request needs the IAM action "+op.Action
+			if c.credentials.Value().AccessKeyID == "" {
 				e.BadCredentials, hint = true, hint+", and was anonymous because no AWS credentials were found"
 			}
 		} else if e.Status == http.StatusPreconditionFailed {
-			e.kind = fs.ErrExist
+			e.Kind = fs.ErrExist
 		}
 	}
 	// A response without a status was a 200 whose content reports the error, or is invalid.
 	status := fmt.Sprint(cmp.Or(e.Status, http.StatusOK))
-	e.text = fmt.Sprintf("HTTP %s %s: %s", status, strings.TrimPrefix(e.Code, status), message)
+	e.Text = fmt.Sprintf("HTTP %s %s: %s", status, strings.TrimPrefix(e.Code, status), message)
 	if hint != "" {
-		e.text += " (" + hint + ")"
+		e.Text += " (" + hint + ")"
 	}
 	return e
 }
 
-// transientStatus includes 307, which AWS sends while the DNS name of a new bucket propagates.
-func transientStatus(status int) bool {
-	return status >= 500 || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests ||
-		status == http.StatusTemporaryRedirect
-}
-
 // redact removes secrets that a server has echoed.
 func (c *Client) redact(text string) string {
-	keys, configured := c.credentials.value(), c.config.Credentials
-	return redact(text, keys.SecretAccessKey, keys.SessionToken, configured.SecretAccessKey, configured.SessionToken)
-}
-
-func redact(text string, secrets ...string) string {
-	for _, secret := range secrets {
-		if len(secret) >= 8 { // shorter ones would match ordinary words
-			text = strings.ReplaceAll(text, secret, "[hidden]")
-		}
-	}
-	return text
-}
-
-func oneLine(text string) string {
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || unicode.IsControl(r) }), " ")
+	keys, configured := c.credentials.Value(), c.config.Credentials
+	return cloudhttp.Redact(text, keys.SecretAccessKey, keys.SessionToken, configured.SecretAccessKey, configured.SessionToken)
 }

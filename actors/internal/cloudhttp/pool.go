@@ -1,4 +1,4 @@
-package s3client
+package cloudhttp
 
 import (
 	"context"
@@ -14,21 +14,22 @@ import (
 
 const idleConnectionsMax = 64 // per host
 
-// pool holds the connections. It creates its transport on first use, which may read CA certificates from disk.
-type pool struct {
+// Pool holds the connections. It creates its transport on first use, which may read CA certificates from disk.
+type Pool struct {
 	transport func() (http.RoundTripper, error)
 }
 
 type directKey struct{}
 
-// direct marks requests that must not go through a proxy.
-func direct(ctx context.Context) context.Context { return context.WithValue(ctx, directKey{}, true) }
+// Direct marks requests that must not go through a proxy.
+func Direct(ctx context.Context) context.Context { return context.WithValue(ctx, directKey{}, true) }
 
-func newPool(proxy func(*http.Request) (*url.URL, error), replacement http.RoundTripper) *pool {
+// NewPool returns a pool. replacement stands in for the network in tests. All arguments may be nil.
+func NewPool(proxy func(*http.Request) (*url.URL, error), replacement http.RoundTripper) *Pool {
 	if proxy == nil {
 		proxy = http.ProxyFromEnvironment
 	}
-	return &pool{sync.OnceValues(func() (http.RoundTripper, error) {
+	return &Pool{sync.OnceValues(func() (http.RoundTripper, error) {
 		if replacement != nil {
 			return replacement, nil
 		}
@@ -51,7 +52,7 @@ func newPool(proxy func(*http.Request) (*url.URL, error), replacement http.Round
 }
 
 // RoundTrip implements http.RoundTripper.
-func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
+func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	transport, err := p.transport()
 	if err != nil {
 		return nil, err
@@ -59,7 +60,8 @@ func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	return transport.RoundTrip(r)
 }
 
-func (p *pool) closeIdle() {
+// CloseIdle closes the unused connections.
+func (p *Pool) CloseIdle() {
 	if transport, err := p.transport(); err == nil {
 		httpclient.CloseIdle(transport)
 	}

@@ -1,4 +1,4 @@
-package s3client
+package cloudhttp
 
 import (
 	"cmp"
@@ -15,6 +15,11 @@ import (
 type stallGuard struct {
 	next  http.RoundTripper
 	limit time.Duration
+}
+
+// GuardStalls returns a transport that cancels a request after limit without progress.
+func GuardStalls(next http.RoundTripper, limit time.Duration) http.RoundTripper {
+	return stallGuard{next, limit}
 }
 
 // RoundTrip implements http.RoundTripper.

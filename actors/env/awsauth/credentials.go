@@ -1,4 +1,4 @@
-package s3client
+package awsauth
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/troupe-broker/troupe/actors/env/httpclient"
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 )
 
 // Credentials selects the keys that sign requests. Without AccessKeyID they come from the first of: the environment,
@@ -33,19 +34,19 @@ type Credentials struct {
 type credentialSource struct {
 	config Credentials
 	region string
-	pool   *pool
+	pool   *cloudhttp.Pool
 	found  bool // credentials were found before, so a failure to reach their source is an outage
 }
 
 // static reports whether fetch always returns the same.
 func (s *credentialSource) static() bool { return s.config.AccessKeyID != "" && s.config.RoleARN == "" }
 
-func (s *credentialSource) fetch(ctx context.Context) (credentials.Value, *Error) {
+func (s *credentialSource) fetch(ctx context.Context) (credentials.Value, *cloudhttp.Error) {
 	keys := credentials.Value{
 		AccessKeyID: s.config.AccessKeyID, SecretAccessKey: s.config.SecretAccessKey,
 		SessionToken: s.config.SessionToken, SignerType: credentials.SignatureV4,
 	}
-	var failure *Error
+	var failure *cloudhttp.Error
 	if keys.AccessKeyID == "" {
 		keys, failure = s.chain(ctx)
 	}
@@ -53,15 +54,15 @@ func (s *credentialSource) fetch(ctx context.Context) (credentials.Value, *Error
 		return keys, failure
 	}
 	assumed, failure := s.retrieve(ctx, "sts:AssumeRole of "+s.config.RoleARN, &credentials.STSAssumeRole{
-		STSEndpoint: cmp.Or(s.stsEndpoint(), "https://"+awsHost("sts", s.region)),
+		STSEndpoint: cmp.Or(s.stsEndpoint(), "https://"+Host("sts", s.region)),
 		Options: credentials.STSAssumeRoleOptions{
 			AccessKey: keys.AccessKeyID, SecretKey: keys.SecretAccessKey, SessionToken: keys.SessionToken,
-			RoleARN: s.config.RoleARN, ExternalID: s.config.ExternalID, Location: cmp.Or(s.region, regionDefault),
+			RoleARN: s.config.RoleARN, ExternalID: s.config.ExternalID, Location: cmp.Or(s.region, DefaultRegion),
 			RoleSessionName: cmp.Or(s.config.RoleSessionName, "troupe"),
 		},
 	})
 	if failure != nil {
-		failure.text = redact(failure.text, keys.SecretAccessKey, keys.SessionToken)
+		failure.Text = cloudhttp.Redact(failure.Text, keys.SecretAccessKey, keys.SessionToken)
 	}
 	return assumed, failure
 }
@@ -73,7 +74,7 @@ func (s *credentialSource) stsEndpoint() string {
 // quotedLine matches the errors of the INI parser, which end in a line of the file. That line may hold a key.
 var quotedLine = regexp.MustCompile(`(?s)(delimiter not found|unclosed section|empty key name|closing key quote).*`)
 
-func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, failure *Error) {
+func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, failure *cloudhttp.Error) {
 	defer func() { s.found = s.found || keys.AccessKeyID != "" }()
 	if keys, failure = s.retrieve(ctx, "environment", &credentials.EnvAWS{}); failure == nil {
 		return keys, nil
@@ -83,19 +84,19 @@ func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, f
 	if profile == nil {
 		return keys, nil
 	}
-	profile.text = quotedLine.ReplaceAllString(profile.text, "$1")
+	profile.Text = quotedLine.ReplaceAllString(profile.Text, "$1")
 	switch {
 	case name != "":
 		return keys, profile
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
 		return s.retrieve(ctx, "web identity", &credentials.IAM{Endpoint: s.stsEndpoint()})
 	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
-		return s.retrieve(direct(ctx), "container endpoint", &credentials.IAM{})
+		return s.retrieve(cloudhttp.Direct(ctx), "container endpoint", &credentials.IAM{})
 	}
-	metadata := &Error{text: "instance metadata is disabled by AWS_EC2_METADATA_DISABLED"}
+	metadata := &cloudhttp.Error{Text: "instance metadata is disabled by AWS_EC2_METADATA_DISABLED"}
 	if !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
 		endpoint := strings.TrimSuffix(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/")
-		keys, metadata = s.retrieve(direct(ctx), "instance metadata", &credentials.IAM{Endpoint: endpoint})
+		keys, metadata = s.retrieve(cloudhttp.Direct(ctx), "instance metadata", &credentials.IAM{Endpoint: endpoint})
 		if metadata == nil {
 			return keys, nil
 		}
@@ -103,16 +104,16 @@ func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, f
 	if s.config.Anonymous && !s.found && s.config.RoleARN == "" {
 		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 	}
-	failure = permanent(fs.ErrPermission, "no AWS credentials in the settings or the environment; %v; %v",
+	failure = cloudhttp.Permanent(fs.ErrPermission, "no AWS credentials in the settings or the environment; %v; %v",
 		profile, metadata)
 	// Outside EC2 the metadata service is unreachable for good.
-	failure.BadCredentials, failure.Transient = true, s.found || transientStatus(metadata.Status)
+	failure.BadCredentials, failure.Transient = true, s.found || cloudhttp.TransientStatus(metadata.Status)
 	return credentials.Value{}, failure
 }
 
 // retrieve queries one provider.
 func (s *credentialSource) retrieve(ctx context.Context, name string, p credentials.Provider) (
-	credentials.Value, *Error,
+	credentials.Value, *cloudhttp.Error,
 ) {
 	last := &statusRecorder{next: s.pool}
 	client := httpclient.New(httpclient.Options{Transport: last, ResponseMax: 1 << 20, FollowRedirects: true})
@@ -120,19 +121,19 @@ func (s *credentialSource) retrieve(ctx context.Context, name string, p credenti
 	if err == nil && keys.AccessKeyID != "" && keys.SecretAccessKey != "" {
 		return keys, nil
 	}
-	failure := &Error{Status: last.status, text: name + ": "}
+	failure := &cloudhttp.Error{Status: last.status, Text: name + ": "}
 	if last.status >= 300 {
-		failure.text += fmt.Sprintf("HTTP %d ", last.status)
+		failure.Text += fmt.Sprintf("HTTP %d ", last.status)
 	}
 	if response, ok := errors.AsType[credentials.ErrorResponse](err); ok {
 		failure.Code = response.STSError.Code
-		failure.text += failure.Code + ": "
+		failure.Text += failure.Code + ": "
 	}
-	failure.text += cmp.Or(err, errors.New("no keys")).Error()
-	failure.Transient = last.used && last.status < 300 && err != nil || transientStatus(last.status) ||
+	failure.Text += cmp.Or(err, errors.New("no keys")).Error()
+	failure.Transient = last.used && last.status < 300 && err != nil || cloudhttp.TransientStatus(last.status) ||
 		failure.Code == "Throttling" || failure.Code == "IDPCommunicationError"
 	if !failure.Transient {
-		failure.kind, failure.BadCredentials = fs.ErrPermission, true
+		failure.Kind, failure.BadCredentials = fs.ErrPermission, true
 	}
 	return credentials.Value{}, failure
 }
