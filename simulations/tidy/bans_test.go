@@ -12,6 +12,7 @@ import (
 // pure packages decide and do nothing else: no IO, clock, goroutine, channel, lock or randomness. What they need of the world comes
 // in as an argument.
 var pure = []string{
+	"actors/env/objectstore/connection",
 	"actors/configrules", "transport/internal/accessdiff",
 	"actors/textfile", "actors/internal/murmur", "actors/streams/internal/lossy", "actors/connect/iceberg/partitioning",
 	"actors/pattern", "actors/properties", "actors/record", "actors/streams", "actors/streams/state", "actors/streams/sticky", "actors/connect", "actors/connect/convert", "actors/connect/transform",
@@ -70,7 +71,7 @@ var grants = []struct{ where, what, why string }{
 var threaded = []string{
 	"actors", "actors/buffer", "actors/env", "actors/internal/s3client", "actors/actortest", "actors/invariant",
 	"actors/streams/instance", "actors/testkit", "actors/connect", "transport", "cmd", "simulations",
-	"actors/internal/cloudhttp",
+	"actors/internal/cloudhttp", "actors/internal/blobclient",
 }
 
 // singleFile narrows threaded again: these are below one of them and stay single-threaded all the same.
@@ -84,7 +85,7 @@ var singleThreaded = []string{
 var earthly = []string{
 	"actors/env", "actors/internal/s3client", "actors/actortest", "actors/streams/disk", "actors/streams/instance",
 	"actors/testkit", "actors/connect", "transport", "cmd", "simulations",
-	"actors/internal/cloudhttp",
+	"actors/internal/cloudhttp", "actors/internal/blobclient",
 }
 
 type spared struct{ used map[int]bool }

@@ -50,8 +50,15 @@ var rooms = map[string][]string{
 	},
 	"actors/streams/disk": {"actors/streams", "actors/streams/instance", "actors/streams/state"},
 
-	"actors/internal/s3client": {"actors/env/awsauth", "actors/env/bounded", "actors/internal/cloudhttp"},
-	"actors/env/objectstore":   {"actors/env", "actors/internal/s3client"},
+	"actors/env/objectstore/connection": {},
+	"actors/internal/s3client": {
+		"actors/env", "actors/env/awsauth", "actors/env/bounded", "actors/env/objectstore/connection",
+		"actors/internal/cloudhttp",
+	},
+	"actors/env/objectstore": {
+		"actors/env", "actors/env/awsauth", "actors/env/objectstore/connection", "actors/internal/blobclient",
+		"actors/internal/cloudhttp", "actors/internal/s3client",
+	},
 
 	// Connectors know the interfaces, not who runs them; none of it knows a broker.
 	"actors/connect":           {},

@@ -468,7 +468,7 @@ func TestObjectsThatAreHalfCompleteTakeNoMore(t *testing.T) {
 	s.schedule = time.Nanosecond
 	b.broken = func(r *http.Request) int {
 		if strings.Contains(r.URL.Path, "kind=b") {
-			return http.StatusNotImplemented
+			return http.StatusServiceUnavailable
 		}
 		return 0
 	}

@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 )
 
@@ -21,6 +17,8 @@ import (
 // the profile, web identity, the container endpoint and instance metadata (IMDS).
 type Credentials struct {
 	AccessKeyID, SecretAccessKey, SessionToken string
+	// Profile takes precedence over the environment. Default: $AWS_PROFILE, or "default".
+	Profile string
 	// RoleARN is a role to assume with those keys. RoleSessionName defaults to "troupe".
 	RoleARN, ExternalID, RoleSessionName string
 	// STSEndpoint defaults to $AWS_ENDPOINT_URL_STS, $AWS_ENDPOINT_URL or AWS.
@@ -71,22 +69,16 @@ func (s *credentialSource) stsEndpoint() string {
 	return cmp.Or(s.config.STSEndpoint, os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"))
 }
 
-// quotedLine matches the errors of the INI parser, which end in a line of the file. That line may hold a key.
-var quotedLine = regexp.MustCompile(`(?s)(delimiter not found|unclosed section|empty key name|closing key quote).*`)
-
 func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, failure *cloudhttp.Error) {
 	defer func() { s.found = s.found || keys.AccessKeyID != "" }()
-	if keys, failure = s.retrieve(ctx, "environment", &credentials.EnvAWS{}); failure == nil {
-		return keys, nil
+	if s.config.Profile == "" {
+		if keys, failure = s.retrieve(ctx, "environment", &credentials.EnvAWS{}); failure == nil {
+			return keys, nil
+		}
 	}
-	name := os.Getenv("AWS_PROFILE")
-	keys, profile := s.retrieve(ctx, "AWS profile "+cmp.Or(name, "default"), &credentials.FileAWSCredentials{})
-	if profile == nil {
-		return keys, nil
-	}
-	profile.Text = quotedLine.ReplaceAllString(profile.Text, "$1")
+	keys, profile, final := s.fromProfile(ctx)
 	switch {
-	case name != "":
+	case profile == nil || final:
 		return keys, profile
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
 		return s.retrieve(ctx, "web identity", &credentials.IAM{Endpoint: s.stsEndpoint()})
@@ -115,42 +107,26 @@ func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, f
 func (s *credentialSource) retrieve(ctx context.Context, name string, p credentials.Provider) (
 	credentials.Value, *cloudhttp.Error,
 ) {
-	last := &statusRecorder{next: s.pool}
-	client := httpclient.New(httpclient.Options{Transport: last, ResponseMax: 1 << 20, FollowRedirects: true})
-	keys, err := p.RetrieveWithCredContext(&credentials.CredContext{Client: client, Context: ctx})
+	exchange := &cloudhttp.Exchange{Next: s.pool}
+	keys, err := p.RetrieveWithCredContext(&credentials.CredContext{Client: exchange.Client(), Context: ctx})
 	if err == nil && keys.AccessKeyID != "" && keys.SecretAccessKey != "" {
 		return keys, nil
 	}
-	failure := &cloudhttp.Error{Status: last.status, Text: name + ": "}
-	if last.status >= 300 {
-		failure.Text += fmt.Sprintf("HTTP %d ", last.status)
+	if err == nil {
+		failure := cloudhttp.Permanent(fs.ErrPermission, "%s: no keys", name)
+		failure.Code, failure.BadCredentials = noKeys, true
+		return credentials.Value{}, failure
 	}
 	if response, ok := errors.AsType[credentials.ErrorResponse](err); ok {
-		failure.Code = response.STSError.Code
-		failure.Text += failure.Code + ": "
+		code := response.STSError.Code
+		failure := exchange.Failure(name, code+": "+err.Error(), transientCode(code))
+		failure.Code = code
+		return credentials.Value{}, failure
 	}
-	failure.Text += cmp.Or(err, errors.New("no keys")).Error()
-	failure.Transient = last.used && last.status < 300 && err != nil || cloudhttp.TransientStatus(last.status) ||
-		failure.Code == "Throttling" || failure.Code == "IDPCommunicationError"
-	if !failure.Transient {
-		failure.Kind, failure.BadCredentials = fs.ErrPermission, true
-	}
-	return credentials.Value{}, failure
+	return credentials.Value{}, exchange.Failure(name, err.Error(), false)
 }
 
-// statusRecorder keeps the status of the last response, which the errors of minio-go's providers omit.
-type statusRecorder struct {
-	next   http.RoundTripper
-	used   bool
-	status int // 0 without a response
-}
+// noKeys is the code of a source that was read and is empty.
+const noKeys = "NoKeys"
 
-// RoundTrip implements http.RoundTripper.
-func (s *statusRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
-	s.used, s.status = true, 0
-	response, err := s.next.RoundTrip(r)
-	if err == nil {
-		s.status = response.StatusCode
-	}
-	return response, err
-}
+func transientCode(code string) bool { return code == "Throttling" || code == "IDPCommunicationError" }

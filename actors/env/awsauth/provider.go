@@ -22,7 +22,7 @@ type Provider struct {
 
 // New touches neither the network nor files. region selects the STS endpoint, and may be empty. transport may be nil.
 func New(c Credentials, region string, transport http.RoundTripper) *Provider {
-	source := &credentialSource{config: c, region: region, pool: cloudhttp.NewPool(nil, transport)}
+	source := &credentialSource{config: c, region: region, pool: cloudhttp.NewPool(nil, nil, transport)}
 	fetch := func(ctx context.Context) (credentials.Value, time.Time, *cloudhttp.Error) {
 		keys, failure := source.fetch(ctx)
 		return keys, keys.Expiration, failure

@@ -2,36 +2,47 @@ package objectstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/minio/minio-go/v7"
-
 	"github.com/troupe-broker/troupe/actors/env"
-	"github.com/troupe-broker/troupe/actors/internal/s3client"
 )
 
-// bucket is the backend for s3://.
+// client is that of a cloud. Its keys include the store's prefix.
+type client interface {
+	Create(ctx context.Context, key string, data []byte) error
+	Replace(ctx context.Context, key string, data []byte) error
+	Read(ctx context.Context, key string, limit int64) ([]byte, error)
+	ReadAt(ctx context.Context, key string, offset int64, into []byte) error
+	List(ctx context.Context, prefix, after string, wanted int, visit func(env.Object) bool) error
+	Delete(ctx context.Context, keys []string) error
+	Close()
+}
+
+// bucket is the backend for s3://, azblob:// and gs://.
 type bucket struct {
-	client *s3client.Client
-	name   string
-	prefix string // empty, or ends in a slash
+	client   client
+	settings settings
+	name     string // with its scheme
+	prefix   string // empty, or ends in a slash
 }
 
 func (b *bucket) create(ctx context.Context, key string, data []byte) error {
-	return b.client.Create(ctx, b.prefix+key, data)
+	return b.settings.advise(b.client.Create(ctx, b.prefix+key, data))
 }
 
 func (b *bucket) replace(ctx context.Context, key string, data []byte) error {
-	return b.client.Replace(ctx, b.prefix+key, data)
+	return b.settings.advise(b.client.Replace(ctx, b.prefix+key, data))
 }
 
 func (b *bucket) read(ctx context.Context, key string, limit int64) ([]byte, error) {
-	return b.client.Read(ctx, b.prefix+key, limit)
+	data, err := b.client.Read(ctx, b.prefix+key, limit)
+	return data, b.settings.advise(err)
 }
 
 func (b *bucket) readAt(ctx context.Context, key string, offset int64, into []byte) error {
-	return b.client.ReadAt(ctx, b.prefix+key, offset, into)
+	return b.settings.advise(b.client.ReadAt(ctx, b.prefix+key, offset, into))
 }
 
 // list fails if the server's order is wrong: a caller that continues after the last key would miss objects.
@@ -45,21 +56,22 @@ func (b *bucket) list(ctx context.Context, prefix, after string, limit int) ([]e
 	}
 	var objects []env.Object
 	var disorder error
-	err := b.client.Walk(ctx, b.prefix+prefix, start, limit, func(info minio.ObjectInfo) bool {
+	err := b.client.List(ctx, b.prefix+prefix, start, limit, func(info env.Object) bool {
 		key, ok := strings.CutPrefix(info.Key, b.prefix)
 		if !ok || !strings.HasPrefix(key, prefix) || key <= after || checkKeys(key) != nil {
 			return true // such as the folder markers of S3 consoles
 		}
 		if n := len(objects); n > 0 && key <= objects[n-1].Key {
-			disorder = fmt.Errorf("ListObjectsV2 s3://%s/%s: the server does not list in byte order: %q follows %q",
-				b.name, b.prefix+prefix, key, objects[n-1].Key)
+			disorder = fmt.Errorf("list %s/%s: the server does not list in byte order: %q follows %q (%w)",
+				b.name, b.prefix+prefix, key, objects[n-1].Key, errors.ErrUnsupported)
 			return false
 		}
-		objects = append(objects, env.Object{Key: key, Size: info.Size, Modified: info.LastModified})
+		info.Key = key
+		objects = append(objects, info)
 		return len(objects) < limit
 	})
 	if err != nil {
-		return nil, err
+		return nil, b.settings.advise(err)
 	}
 	if disorder != nil {
 		return nil, disorder
@@ -72,7 +84,7 @@ func (b *bucket) delete(ctx context.Context, keys []string) error {
 	for i, key := range keys {
 		full[i] = b.prefix + key
 	}
-	return b.client.Delete(ctx, full)
+	return b.settings.advise(b.client.Delete(ctx, full))
 }
 
 func (b *bucket) close() { b.client.Close() }

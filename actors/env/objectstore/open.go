@@ -1,21 +1,22 @@
 package objectstore
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"crypto/x509"
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
-	"github.com/minio/minio-go/v7/pkg/s3utils"
-
+	"github.com/troupe-broker/troupe/actors/env/awsauth"
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
+	"github.com/troupe-broker/troupe/actors/internal/blobclient"
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 	"github.com/troupe-broker/troupe/actors/internal/s3client"
 )
 
-// Config holds the remote.storage.* settings. A file:// URL ignores the others.
+// Config says where a store is and how to reach it. A file:// URL ignores the other fields.
 type Config struct {
 	// Endpoint defaults to $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL or AWS; Region to $AWS_REGION or
 	// $AWS_DEFAULT_REGION.
@@ -24,41 +25,58 @@ type Config struct {
 	AccessKeyID, SecretAccessKey, SessionToken string
 	// RoleARN is a role to assume with those credentials.
 	RoleARN, ExternalID, STSEndpoint string
+	// Connection, unless nil, replaces all fields but URL. It has the settings for every cloud.
+	Connection *connection.Family
 }
 
-const urlForms = "expected s3://bucket/prefix or file:///directory"
+// Settings returns those that apply to the URL.
+func (c Config) Settings() connection.Values {
+	fields := map[string]string{
+		connection.URL: c.URL, connection.Endpoint: c.Endpoint, connection.Region: c.Region,
+		connection.AccessKeyID: c.AccessKeyID, connection.SecretAccessKey: c.SecretAccessKey,
+		connection.SessionToken: c.SessionToken, connection.RoleARN: c.RoleARN, connection.ExternalID: c.ExternalID,
+		connection.STSEndpoint: c.STSEndpoint,
+	}
+	family := cmp.Or(c.Connection, &connection.Family{
+		Key: func(name string) string { return "remote.storage." + name },
+		Get: func(name string) string { return fields[name] },
+	})
+	return family.Resolve(c.URL)
+}
 
-// Open validates config and returns its store. It touches neither the network nor files. Errors name the broker
-// setting, and quote no URL, since that may contain a password.
+// AWS returns the region and the credentials that apply to S3, for requests to other services of AWS.
+func (c Config) AWS() (region string, _ awsauth.Credentials) {
+	c.URL = connection.S3 + "://"
+	s := settingsOf(c)
+	return cmp.Or(s.get(connection.Region), s.aws().Region(), awsauth.DefaultRegion), s.aws()
+}
+
+// Open validates config and returns its store. It makes no request, and reads only the CA file and the AWS profile.
+// Errors name the setting, and quote no URL, since that may contain a password.
 func Open(config Config) (*Store, error) {
+	given := settingsOf(config)
+	key := given.key(connection.URL)
 	u, err := url.Parse(config.URL)
 	switch {
 	case err != nil || u.Scheme == "" || u.Opaque != "":
-		return nil, errors.New("remote.storage.url: " + urlForms)
+		return nil, fmt.Errorf("%s: expected %s", key, connection.URLForms)
 	case u.User != nil:
-		return nil, errors.New("remote.storage.url must not contain credentials: " +
-			"use remote.storage.access.key.id and remote.storage.secret.access.key")
+		return nil, fmt.Errorf("%s must not contain credentials, which have their own settings", key)
 	case strings.ContainsAny(config.URL, "?#"):
-		return nil, errors.New("remote.storage.url must not have a query or fragment: " +
-			"use remote.storage.region and remote.storage.endpoint")
+		return nil, fmt.Errorf("%s must not have a query or fragment: the region, the endpoint and the credentials "+
+			"have their own settings", key)
 	}
 	s := &Store{url: u.String(), inFlight: &inFlight{}}
 	switch u.Scheme {
-	case "s3":
-		s.backend, err = openBucket(u, config)
+	case connection.S3, connection.Azure, connection.Google:
+		s.backend, err = openBucket(u, given)
 	case "file":
 		if u.Host != "" && u.Host != "localhost" || !filepath.IsAbs(u.Path) {
-			return nil, errors.New("remote.storage.url: expected an absolute path, as in file:///directory")
+			return nil, fmt.Errorf("%s: expected an absolute path, as in file:///directory", key)
 		}
 		s.backend = newDirectory(filepath.Clean(u.Path))
-	case "gs":
-		err = errors.New("remote.storage.url: gs:// is not supported: tiered storage needs an S3 API that " +
-			"honors If-None-Match on PUT (s3://), or a shared file system with hard links (file://)")
-	case "azblob":
-		err = errors.New("remote.storage.url: azblob:// is not supported: Azure Blob Storage has no S3 API; " +
-			"use an S3-compatible server (s3://) or a shared file system with hard links (file://)")
 	default:
-		err = fmt.Errorf("remote.storage.url: unsupported scheme %q: %s", u.Scheme, urlForms)
+		err = fmt.Errorf("%s: unsupported scheme %q: expected %s", key, u.Scheme, connection.URLForms)
 	}
 	if err != nil {
 		return nil, err
@@ -67,81 +85,49 @@ func Open(config Config) (*Store, error) {
 	return s, nil
 }
 
-var regionName = regexp.MustCompile(`^[\w.-]*$`)
-
-func openBucket(u *url.URL, config Config) (*bucket, error) {
-	if err := s3utils.CheckValidBucketName(u.Host); err != nil || strings.Contains(u.Host, ":") {
-		return nil, errors.New("remote.storage.url: invalid bucket name: expected s3://bucket/prefix, " +
-			"with the server in remote.storage.endpoint")
-	}
-	prefix := strings.Trim(u.Path, "/")
-	if prefix != "" {
-		if !validPath(prefix) {
-			return nil, fmt.Errorf("remote.storage.url: invalid prefix %q", prefix)
+func openBucket(u *url.URL, s settings) (_ *bucket, err error) {
+	b := &bucket{settings: s, name: u.Scheme + "://" + u.Host, prefix: strings.Trim(u.Path, "/")}
+	if b.prefix != "" {
+		if !validPath(b.prefix) {
+			return nil, s.invalid(connection.URL, "invalid prefix %q", b.prefix)
 		}
-		prefix += "/"
+		b.prefix += "/"
 	}
-	region, regionSource := setting(config.Region, "remote.storage.region", "AWS_REGION", "AWS_DEFAULT_REGION")
-	if !regionName.MatchString(region) {
-		return nil, fmt.Errorf("%s: expected a name such as eu-central-1", regionSource)
-	}
-	endpoint, source := setting(config.Endpoint, "remote.storage.endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-	if err := checkEndpoint(endpoint, source); err != nil {
+	if err := s.check(u); err != nil {
 		return nil, err
 	}
-	if err := checkCredentials(config); err != nil {
-		return nil, err
-	}
-	client, err := s3client.New(s3client.Config{
-		Bucket: u.Host, Endpoint: endpoint, Region: region, ProbeKey: prefix + "probe/crc32c",
-		Credentials: s3client.Credentials{
-			AccessKeyID: config.AccessKeyID, SecretAccessKey: config.SecretAccessKey, SessionToken: config.SessionToken,
-			RoleARN: config.RoleARN, ExternalID: config.ExternalID, STSEndpoint: config.STSEndpoint,
-		},
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", source, err)
-	}
-	return &bucket{client: client, name: u.Host, prefix: prefix}, nil
-}
-
-// setting returns the value of a setting or else of the first variable that is set, and its source for errors.
-func setting(value, name string, variables ...string) (string, string) {
-	for _, variable := range variables {
-		if fallback := os.Getenv(variable); value == "" && fallback != "" {
-			return fallback, fmt.Sprintf("%s (the default of %s)", variable, name)
+	var roots *x509.CertPool
+	if file := s.get(connection.CAFile); file != "" {
+		if roots, err = cloudhttp.LoadRoots(file); err != nil {
+			return nil, s.invalid(connection.CAFile, "%v", err)
 		}
 	}
-	return value, name
+	switch config := (blobclient.Config{Bucket: u.Host, Settings: s.Values, Roots: roots}); u.Scheme {
+	case connection.Azure:
+		b.client, err = blobclient.NewAzure(config)
+	case connection.Google:
+		b.client = blobclient.NewGoogle(config)
+	default:
+		b.client, err = openS3(u.Host, b.prefix, s, roots)
+	}
+	return b, err
 }
 
-func checkEndpoint(address, source string) error {
-	if address == "" {
-		return nil
+func openS3(name, prefix string, s settings, roots *x509.CertPool) (*s3client.Client, error) {
+	config := s3client.Config{
+		Bucket: name, Endpoint: s.get(connection.Endpoint), Region: s.get(connection.Region), Roots: roots,
+		ProbeKey: prefix + "probe/crc32c", Credentials: s.aws(), StorageClass: s.get(connection.StorageClass),
+		Encryption: s.get(connection.SSE), KMSKey: s.get(connection.KMSKey),
 	}
-	u, err := s3client.ParseEndpoint(address)
+	if config.KMSKey != "" {
+		config.Encryption = cmp.Or(config.Encryption, "aws:kms")
+	}
+	if config.Region == "" {
+		config.ProfileRegion = config.Credentials.Region()
+	}
+	client, err := s3client.New(config)
 	if err != nil {
-		return fmt.Errorf("%s: %w", source, err)
+		return nil, s.invalid(connection.Endpoint, "%v", err)
 	}
-	if u.User != nil || u.RawQuery != "" {
-		return fmt.Errorf("%s must not contain credentials or a query", source)
-	}
-	return nil
-}
-
-func checkCredentials(c Config) error {
-	for _, rule := range []struct{ name, value, needs, needed string }{
-		{"access.key.id", c.AccessKeyID, "secret.access.key", c.SecretAccessKey},
-		{"secret.access.key", c.SecretAccessKey, "access.key.id", c.AccessKeyID},
-		{"session.token", c.SessionToken, "access.key.id", c.AccessKeyID},
-		{"role.external.id", c.ExternalID, "role.arn", c.RoleARN},
-	} {
-		if rule.value != "" && rule.needed == "" {
-			return fmt.Errorf("remote.storage.%s requires remote.storage.%s", rule.name, rule.needs)
-		}
-	}
-	if c.RoleARN != "" && !strings.HasPrefix(c.RoleARN, "arn:") {
-		return errors.New("remote.storage.role.arn: expected arn:aws:iam::ACCOUNT:role/NAME")
-	}
-	return checkEndpoint(c.STSEndpoint, "remote.storage.sts.endpoint")
+	return client, nil
 }

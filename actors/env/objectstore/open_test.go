@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 	"github.com/troupe-broker/troupe/actors/env/objectstore/storetest"
 )
 
@@ -21,8 +22,9 @@ func TestOpenNamesTheInvalidSettingWithoutSecrets(t *testing.T) {
 		{func(c *Config) { c.URL = "/var/objects" }, "remote.storage.url: expected s3://"},
 		{func(c *Config) { c.URL = "file://relative/dir" }, "absolute path"},
 		{func(c *Config) { c.URL = "ftp://bucket" }, `unsupported scheme "ftp"`},
-		{func(c *Config) { c.URL = "gs://bucket" }, "gs:// is not supported"},
-		{func(c *Config) { c.URL = "azblob://bucket" }, "azblob:// is not supported"},
+		{func(c *Config) { c.URL = "gs://bucket" }, "only sent to https://"},
+		{func(c *Config) { c.URL = "azblob://bucket" }, "remote.storage.azure.account"},
+		{func(c *Config) { c.URL = "s3://b--use1-az4--x-s3" }, "directory buckets"},
 		{func(c *Config) { c.URL = "s3://id:hunter2@bucket" }, "must not contain credentials"},
 		{func(c *Config) { c.URL = "s3://id:hunter2/x@bucket" }, "remote.storage.url"},
 		{func(c *Config) { c.URL = "s3://bucket?key=hunter2" }, "query"},
@@ -53,8 +55,7 @@ func TestEmptySettingsComeFromTheEnvironment(t *testing.T) {
 	t.Setenv("AWS_ENDPOINT_URL", "general")
 	t.Setenv("AWS_ENDPOINT_URL_S3", "")
 	get := func(value string) string {
-		value, _ = setting(value, "name", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-		return value
+		return settingsOf(Config{URL: "s3://bucket", Endpoint: value}).get(connection.Endpoint)
 	}
 	general := get("")
 	t.Setenv("AWS_ENDPOINT_URL_S3", "specific")

@@ -1,6 +1,6 @@
-// Package objectstore implements env.ObjectStore for s3://bucket/prefix and file:///directory.
+// Package objectstore implements env.ObjectStore for s3://, azblob://, gs:// and file:// URLs.
 //
-// Both accept the same keys: slash-separated UTF-8 without control characters and without empty, "." or ".." elements.
+// All accept the same keys: slash-separated UTF-8 without control characters and without empty, "." or ".." elements.
 // ".tmp" at the top is reserved for temporary files, and "probe/" for the checksum probe of S3. In a directory, and
 // on some S3 servers, the keys "a" and "a/b" cannot both exist.
 //

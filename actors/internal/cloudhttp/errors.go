@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"unicode"
+
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 )
 
 const messageMax = 400 // bytes of a server's text
@@ -18,13 +20,16 @@ const messageMax = 400 // bytes of a server's text
 // Error is a failed call. Its text is one line without secrets.
 //
 // It wraps only fs.ErrNotExist (a missing object), fs.ErrExist, fs.ErrPermission, io.ErrUnexpectedEOF (an object that
-// is too short) or the cause of a cancellation. Wrapping the original error would make a missing token file look like
-// a missing object, and a broken connection like a short one.
+// is too short), env.ErrArchived, errors.ErrUnsupported or the cause of a cancellation. Wrapping the original error
+// would make a missing token file look like a missing object, and a broken connection like a short one.
 type Error struct {
 	Status         int    // of HTTP; 0 without a response
 	Code           string // of the service
 	Transient      bool   // the call may succeed later without the operator's help
 	BadCredentials bool   // credentials are missing or were rejected, as opposed to a denial by policy
+
+	// Check names the settings of package connection that may be wrong.
+	Check []string
 
 	Text string
 	Kind error
@@ -43,6 +48,9 @@ func Permanent(kind error, format string, args ...any) *Error {
 
 // TransientStatus includes 307, which AWS sends while the DNS name of a new bucket propagates.
 func TransientStatus(status int) bool {
+	if status == http.StatusNotImplemented || status == http.StatusHTTPVersionNotSupported {
+		return false
+	}
 	return status >= 500 || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests ||
 		status == http.StatusTemporaryRedirect
 }
@@ -74,7 +82,13 @@ func Unanswered(ctx context.Context, err error) Error {
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err // without the URL, which repeats the key and may have a signature
 	}
-	return Error{Transient: !untrusted && !errors.Is(err, http.ErrSchemeMismatch), Text: err.Error()}
+	if untrusted {
+		return Error{Text: err.Error(), Check: []string{connection.CAFile, connection.Endpoint}}
+	}
+	return Error{
+		Transient: !errors.Is(err, http.ErrSchemeMismatch), Text: err.Error(),
+		Check: []string{connection.Endpoint, connection.AzureAccount},
+	}
 }
 
 // Details returns the *Error in err, or an empty one.

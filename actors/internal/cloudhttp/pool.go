@@ -2,12 +2,14 @@ package cloudhttp
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"sync"
 	"time"
-
-	"github.com/minio/minio-go/v7"
 
 	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
@@ -16,7 +18,7 @@ const idleConnectionsMax = 64 // per host
 
 // Pool holds the connections. It creates its transport on first use, which may read CA certificates from disk.
 type Pool struct {
-	transport func() (http.RoundTripper, error)
+	transport func() http.RoundTripper
 }
 
 type directKey struct{}
@@ -25,20 +27,19 @@ type directKey struct{}
 func Direct(ctx context.Context) context.Context { return context.WithValue(ctx, directKey{}, true) }
 
 // NewPool returns a pool. replacement stands in for the network in tests. All arguments may be nil.
-func NewPool(proxy func(*http.Request) (*url.URL, error), replacement http.RoundTripper) *Pool {
+func NewPool(proxy func(*http.Request) (*url.URL, error), roots *x509.CertPool, replacement http.RoundTripper) *Pool {
 	if proxy == nil {
 		proxy = http.ProxyFromEnvironment
 	}
-	return &Pool{sync.OnceValues(func() (http.RoundTripper, error) {
+	return &Pool{sync.OnceValue(func() http.RoundTripper {
 		if replacement != nil {
-			return replacement, nil
+			return replacement
 		}
-		defaults, err := minio.DefaultTransport(true) // its TLS settings read SSL_CERT_FILE on every system
-		if err != nil {
-			return nil, err
+		if file := os.Getenv("SSL_CERT_FILE"); roots == nil && file != "" { // Go ignores it on macOS
+			roots, _ = LoadRoots(file) // or those of the system
 		}
 		network := httpclient.Network{
-			TLS: defaults.TLSClientConfig, HeaderTimeout: time.Minute, IdlePerHost: idleConnectionsMax,
+			TLS: &tls.Config{RootCAs: roots}, HeaderTimeout: time.Minute, IdlePerHost: idleConnectionsMax,
 			KeepEncoding: true,
 		}
 		network.Proxy = func(r *http.Request) (*url.URL, error) {
@@ -47,22 +48,28 @@ func NewPool(proxy func(*http.Request) (*url.URL, error), replacement http.Round
 			}
 			return proxy(r)
 		}
-		return httpclient.NewTransport(network), nil
+		return httpclient.NewTransport(network)
 	})}
 }
 
-// RoundTrip implements http.RoundTripper.
-func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
-	transport, err := p.transport()
+// LoadRoots returns the system's certificate authorities and those in a PEM file.
+func LoadRoots(file string) (*x509.CertPool, error) {
+	content, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	return transport.RoundTrip(r)
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	if !roots.AppendCertsFromPEM(content) {
+		return nil, fmt.Errorf("%s has no certificate in PEM format", file)
+	}
+	return roots, nil
 }
 
+// RoundTrip implements http.RoundTripper.
+func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) { return p.transport().RoundTrip(r) }
+
 // CloseIdle closes the unused connections.
-func (p *Pool) CloseIdle() {
-	if transport, err := p.transport(); err == nil {
-		httpclient.CloseIdle(transport)
-	}
-}
+func (p *Pool) CloseIdle() { httpclient.CloseIdle(p.transport()) }

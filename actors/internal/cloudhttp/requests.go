@@ -3,7 +3,11 @@ package cloudhttp
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"hash/crc32"
 	"math/rand/v2"
+	"net/http"
 	"sync"
 	"time"
 
@@ -19,6 +23,7 @@ const (
 	Stall = 20 * time.Second
 
 	backoffFirst     = 100 * time.Millisecond // doubles with each attempt
+	keyInterval      = time.Second            // between writes to a key, in Cloudflare R2 and Google Cloud
 	singleDeletesMax = 8                      // concurrent requests of one call
 )
 
@@ -41,6 +46,9 @@ func Retry[T any](
 			return failure
 		}
 		backoff := backoffFirst << (attempt - 1)
+		if failure.Status == http.StatusTooManyRequests {
+			backoff = max(backoff, 2*keyInterval)
+		}
 		if !sleep.For(ctx, backoff/2+rand.N(backoff/2)) {
 			return failure
 		}
@@ -60,4 +68,10 @@ func DeleteEach(ctx context.Context, keys []string, deleteOne func(context.Conte
 	}
 	workers.Wait()
 	return cmp.Or(errs...)
+}
+
+// CRC32C returns the checksum of an upload as S3 and Google Cloud Storage encode it.
+func CRC32C(data []byte) string {
+	sum := crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli))
+	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, sum))
 }

@@ -7,6 +7,7 @@ package s3client
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"net/http"
 	"net/url"
 	"strings"
@@ -30,11 +31,17 @@ type Config struct {
 	// Endpoint is a URL without a path. Default: AWS.
 	Endpoint string
 	// Region defaults to the region in Endpoint, or us-east-1. If both are empty, it is requested from AWS.
-	Region      string
-	Lookup      minio.BucketLookupType
-	Credentials Credentials
+	Region string
+	// ProfileRegion replaces us-east-1 as the default, and selects the partition of AWS.
+	ProfileRegion string
+	Lookup        minio.BucketLookupType
+	Credentials   Credentials
 	// Proxy defaults to http.ProxyFromEnvironment.
 	Proxy func(*http.Request) (*url.URL, error)
+	// Roots defaults to the system's certificate authorities.
+	Roots *x509.CertPool
+	// Encryption, KMSKey and StorageClass are the headers of Create and Replace. Default: the bucket's.
+	Encryption, KMSKey, StorageClass string
 	// ProbeKey is written and deleted to test whether the server verifies CRC32C. If empty, Create always uses MD5.
 	ProbeKey string
 	// Attempts is how often a request is tried. Default: 4.
@@ -60,16 +67,16 @@ type Client struct {
 
 // New returns a client. It touches neither the network nor files.
 func New(config Config) (*Client, error) {
-	endpoint, region, err := locate(config.Endpoint, config.Region)
+	endpoint, region, err := locate(config.Endpoint, config.Region, config.ProfileRegion)
 	if err != nil {
 		return nil, err
 	}
 	config.Region, config.Attempts = region, cmp.Or(config.Attempts, cloudhttp.Attempts)
-	c := &Client{config: config, pool: cloudhttp.NewPool(config.Proxy, config.Transport)}
-	c.credentials = awsauth.New(config.Credentials, region, c.pool)
+	c := &Client{config: config, pool: cloudhttp.NewPool(config.Proxy, config.Roots, config.Transport)}
+	c.credentials = awsauth.New(config.Credentials, cmp.Or(region, config.ProfileRegion), c.pool)
 
 	transport := cloudhttp.GuardStalls(c.pool, cmp.Or(config.Stall, cloudhttp.Stall))
-	transport = regionRouter{transport, region, c.credentials.Value}
+	transport = regionRouter{optionalModified{transport}, region, c.credentials.Value}
 	signing := credentials.New(&cachedProvider{cache: c.credentials})
 	core := func(transport http.RoundTripper) (*minio.Core, error) {
 		core, err := minio.NewCore(endpoint.Host, &minio.Options{

@@ -297,3 +297,15 @@ func TestUnknownRegionsDoNotGoToUSEast1(t *testing.T) {
 		})
 	}
 }
+
+func TestARetryOutlastsALimitOfOneWritePerSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		written := time.Now()
+		c := newClient(t, staticKeys, inMemory(func(w http.ResponseWriter, _ *http.Request) {
+			if time.Since(written) < time.Second {
+				refuse(w, http.StatusTooManyRequests, "TooManyRequests")
+			}
+		}))
+		must(t, c.Create(t.Context(), "key", nil))
+	})
+}

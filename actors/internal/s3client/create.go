@@ -5,14 +5,15 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"encoding/binary"
-	"hash/crc32"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
+	"github.com/troupe-broker/troupe/actors/internal/cloudhttp"
 )
 
 const (
@@ -21,8 +22,10 @@ const (
 	probeBackoff = time.Minute // after a probe without a result
 )
 
+const actionPut = "s3:PutObject"
+
 // Put describes an upload to key.
-func Put(name, key string) Operation { return Operation{Name: name, Action: "s3:PutObject", Key: key} }
+func Put(name, key string) Operation { return Operation{Name: name, Action: actionPut, Key: key} }
 
 // Create stores an object unless its key is taken, with a checksum that the server verifies. It is a single PUT
 // because minio-go drops If-None-Match when it completes a multipart upload.
@@ -47,6 +50,10 @@ func (c *Client) Replace(ctx context.Context, key string, data []byte) error {
 
 func (c *Client) put(ctx context.Context, key string, data []byte, sum string, options minio.PutObjectOptions) error {
 	options.DisableContentSha256 = true
+	options.StorageClass = c.config.StorageClass
+	if c.config.Encryption != "" {
+		options.ServerSideEncryption = encryption{c.config.Encryption, c.config.KMSKey}
+	}
 	return c.Do(ctx, Put("PutObject", key), func(ctx context.Context) error {
 		_, err := c.API.PutObject(ctx, c.config.Bucket, key, bytes.NewReader(data), int64(len(data)), sum, "", options)
 		if response := minio.ToErrorResponse(err); key == c.config.ProbeKey && rejectsChecksum(response.Code) {
@@ -56,11 +63,22 @@ func (c *Client) put(ctx context.Context, key string, data []byte, sum string, o
 	})
 }
 
-func withCRC32C(data []byte) minio.PutObjectOptions {
-	sum := binary.BigEndian.AppendUint32(nil, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
-	return minio.PutObjectOptions{
-		UserMetadata: map[string]string{"x-amz-checksum-crc32c": base64.StdEncoding.EncodeToString(sum)},
+// encryption is an encrypt.ServerSide for any algorithm. Those of minio-go lack aws:kms:dsse.
+type encryption struct{ algorithm, key string }
+
+// Type only has to differ from encrypt.SSEC.
+func (encryption) Type() encrypt.Type { return encrypt.KMS }
+
+// Marshal sets the headers.
+func (e encryption) Marshal(h http.Header) {
+	h.Set(encrypt.SseGenericHeader, e.algorithm)
+	if e.key != "" {
+		h.Set(encrypt.SseKmsKeyID, e.key)
 	}
+}
+
+func withCRC32C(data []byte) minio.PutObjectOptions {
+	return minio.PutObjectOptions{UserMetadata: map[string]string{"x-amz-checksum-crc32c": cloudhttp.CRC32C(data)}}
 }
 
 func rejectsChecksum(code string) bool {

@@ -57,8 +57,8 @@ func (m *mockAWS) serve(w http.ResponseWriter, r *http.Request) {
 			id = fmt.Sprintf("%s+%s%d", signerOf(r), r.FormValue("ExternalId"), m.assumed)
 		}
 		respond(w, 200, "<%[1]sResponse %s><%[1]sResult><Credentials><AccessKeyId>%[3]s</AccessKeyId>"+
-			"<SecretAccessKey>s</SecretAccessKey><Expiration>%s</Expiration></Credentials>"+
-			"</%[1]sResult></%[1]sResponse>", action, namespace, id, expiry)
+			"<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>%s</Expiration>"+
+			"</Credentials></%[1]sResult></%[1]sResponse>", action, namespace, id, expiry)
 	case strings.HasSuffix(path, "/token") || strings.HasSuffix(path, "/"):
 		respond(w, 200, "instance")
 	default:

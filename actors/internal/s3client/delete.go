@@ -57,9 +57,6 @@ func (c *Client) deleteBatch(ctx context.Context, keys []string) error {
 			if first == nil {
 				first = keyError{result.ObjectName, result.Err}
 			}
-			if response.StatusCode == http.StatusNotImplemented { // Do would retry it like any 5xx
-				first = &Error{Status: response.StatusCode}
-			}
 		}
 		if first != nil && !slices.Contains(failed, "") { // no name: the response was unreadable
 			keys = failed

@@ -28,8 +28,13 @@ func ParseEndpoint(address string) (*url.URL, error) {
 }
 
 // locate applies the defaults of Config.Endpoint and Config.Region.
-func locate(endpoint, region string) (*url.URL, string, error) {
+func locate(endpoint, region, profileRegion string) (*url.URL, string, error) {
 	if endpoint == "" {
+		// The bucket may be in another region than the profile's. The global endpoint finds it, in its own partition.
+		otherDomain := !strings.HasSuffix(awsauth.Host("s3", profileRegion), ".amazonaws.com")
+		if otherDomain || strings.HasPrefix(profileRegion, "us-gov-") {
+			region = cmp.Or(region, profileRegion)
+		}
 		u, err := ParseEndpoint("https://" + awsauth.Host("s3", region))
 		return u, region, err
 	}
@@ -37,7 +42,7 @@ func locate(endpoint, region string) (*url.URL, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	return u, cmp.Or(region, s3utils.GetRegionFromURL(*u), awsauth.DefaultRegion), nil
+	return u, cmp.Or(region, s3utils.GetRegionFromURL(*u), profileRegion, awsauth.DefaultRegion), nil
 }
 
 var (

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/troupe-broker/troupe/actors/env"
 )
 
 // PageMax is the number of keys in one request, for listing and for deleting. Source: the limits of Amazon S3.
@@ -32,4 +34,14 @@ func (c *Client) Walk(ctx context.Context, prefix, after string, page int, visit
 			return err
 		}
 	}
+}
+
+// Offline reports whether objects of a storage class must be restored before they can be read.
+func Offline(class string) bool { return class == "GLACIER" || class == "DEEP_ARCHIVE" }
+
+// List is Walk in the terms of env.ObjectStore.
+func (c *Client) List(ctx context.Context, prefix, after string, page int, visit func(env.Object) bool) error {
+	return c.Walk(ctx, prefix, after, page, func(o minio.ObjectInfo) bool {
+		return visit(env.Object{Key: o.Key, Size: o.Size, Modified: o.LastModified, Archived: Offline(o.StorageClass)})
+	})
 }

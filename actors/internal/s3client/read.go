@@ -3,6 +3,7 @@ package s3client
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 
@@ -48,4 +49,17 @@ func (c *Client) ReadAt(ctx context.Context, key string, offset int64, into []by
 		defer func() { _ = body.Close() }()
 		return part.Receive(header, info.Size, body)
 	})
+}
+
+// optionalModified supplies a missing Last-Modified, which no caller uses. Without it minio-go turns a successful
+// HEAD into an InternalError, which would be retried forever.
+type optionalModified struct{ next http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t optionalModified) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.next.RoundTrip(r)
+	if err == nil && r.Method == http.MethodHead && response.Header.Get("Last-Modified") == "" {
+		response.Header.Set("Last-Modified", time.Unix(0, 0).UTC().Format(http.TimeFormat))
+	}
+	return response, err
 }
