@@ -23,7 +23,7 @@ var brokerBackupKeys = []Key{
 		Doc: "Whether all topics and the metadata are backed up continuously; requires remote.storage.url and " +
 			"backup.encryption.key, and must be the same on all nodes."},
 	{Name: backupURL, Type: String, Default: "", Valid: storeURL, Enforced: true,
-		Doc: "Object store for backups, reached with the remote.storage.* endpoint and credentials; empty means " +
+		Doc: "Object store for backups, which may have its own endpoint and credentials; empty means " +
 			"remote.storage.url."},
 	{Name: BackupKey, Type: Password, Null: true, Enforced: true,
 		Doc: "Random text of at least 32 characters that encrypts the credentials in a backup, and that a restore " +

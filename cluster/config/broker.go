@@ -381,6 +381,8 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 		return e.Key + " has no effect: " + k.Name + " cannot be set per listener"
 	case k.Name == remoteSystemEnable && b.Bool(k.Name) && !b.HasRemoteStorage():
 		return e.Key + "=true has no effect: tiered storage needs " + RemoteURL
+	case b.connectionWarning(k.Name) != "":
+		return b.connectionWarning(k.Name)
 	case b.icebergLacks(k.Name) != "":
 		return e.Key + " has no effect without " + b.icebergLacks(k.Name)
 	case k.Name == "log.cleaner.threads" && b.Int(k.Name) > 1:

@@ -155,7 +155,7 @@ var (
 	clientMetricsTable = sorted(clientMetricsKeys)
 
 	brokerTable = sorted(brokerLogKeys, brokerNetworkKeys, brokerClusterKeys, peerKeys, connectKeys, brokerGroupKeys, brokerTransactionKeys, brokerSecurityKeys, brokerRemoteKeys,
-		brokerBackupKeys, brokerIcebergKeys, providerKeys, brokerKerberosKeys)
+		brokerBackupKeys, brokerIcebergKeys, providerKeys, brokerKerberosKeys, connectionKeys())
 )
 
 // brokerIndex is brokerTable by name. Resolving a broker's settings takes hundreds of lookups.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unique"
 
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -28,7 +29,7 @@ const (
 	sameAsRetention = -2
 )
 
-var storeURL = Valid{Rule: "s3://bucket/prefix or file:///dir", ok: func(v value) bool {
+var storeURL = Valid{Rule: connection.URLForms, ok: func(v value) bool {
 	if v.text == "" {
 		return true
 	}
@@ -36,7 +37,7 @@ var storeURL = Valid{Rule: "s3://bucket/prefix or file:///dir", ok: func(v value
 	if err != nil || u.User != nil || strings.ContainsAny(v.text, "?#") {
 		return false
 	}
-	return u.Scheme == "s3" && u.Host != "" && !strings.Contains(u.Host, ":") ||
+	return connection.Cloud(v.text) != "" && u.Host != "" && !strings.Contains(u.Host, ":") ||
 		u.Scheme == "file" && u.Host == "" && len(u.Path) > 1
 }}
 

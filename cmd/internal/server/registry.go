@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -29,13 +30,14 @@ func (b *broker) catalogServices() []node.Service {
 	if len(s.CatalogListeners()) == 0 {
 		return nil
 	}
+	s3 := s.Connection(config.TieredConnection).Resolve("s3://")
 	return []node.Service{{
 		Setting: catalogSetting, Listeners: s.CatalogListeners(), AnyPort: b.catalogAnyPort,
 		Anonymous: s.CatalogAllowsAnonymous(), Refuse: icebergcatalog.Refuse,
 		Handler: func(n *node.Node) http.Handler {
 			return icebergcatalog.NewHandler(icebergcatalog.Config{
 				Namespace: s.String(config.IcebergNamespace), Image: n.Images().Load, Load: b.loadTable, Logger: b.log,
-				S3Endpoint: s.String("remote.storage.endpoint"), S3Region: s.String("remote.storage.region"),
+				S3Endpoint: s3[connection.Endpoint].Text, S3Region: s3[connection.Region].Text,
 			})
 		},
 	}}

@@ -1,0 +1,82 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
+)
+
+// The prefixes of the families of settings that reach an object store.
+const (
+	// TieredConnection is for tiered storage and Iceberg tables. The others inherit from it.
+	TieredConnection = "remote.storage."
+	// BackupConnection is for every backup that a node writes or reads.
+	BackupConnection = "backup."
+	// PreviousConnection is for the store from which tiered storage moves.
+	PreviousConnection = "remote.storage.previous."
+)
+
+func connectionKeys() (keys []Key) {
+	for _, s := range connection.Settings {
+		k := Key{Name: TieredConnection + s.Name, Type: String, Enforced: true, Doc: s.Doc}
+		if s.Secret {
+			k.Type, k.Null = Password, true
+		}
+		if s.Name == connection.Endpoint || s.Name == connection.STSEndpoint {
+			k.Valid = webAddress
+		}
+		backup, previous := k, k
+		backup.Name, backup.Doc = BackupConnection+s.Name, "Replaces "+k.Name+" for backups and restores."
+		previous.Name, previous.Doc = PreviousConnection+s.Name, "Replaces "+k.Name+" for the previous store."
+		keys = append(keys, k, backup, previous)
+	}
+	return keys
+}
+
+// Connection returns the family of settings with one of those prefixes.
+func (b *Broker) Connection(prefix string) *connection.Family {
+	f := &connection.Family{Key: func(name string) string { return prefix + name }}
+	f.Get = func(name string) string {
+		if _, exists := BrokerKey(prefix + name); !exists {
+			return ""
+		}
+		return b.String(prefix + name)
+	}
+	if prefix != TieredConnection {
+		f.Parent = b.Connection(TieredConnection)
+	}
+	return f
+}
+
+// connectionWarning is for a connection setting that none of the broker's stores uses, and otherwise empty.
+func (b *Broker) connectionWarning(key string) string {
+	for _, s := range connection.Settings {
+		member := key == TieredConnection+s.Name || key == BackupConnection+s.Name || key == PreviousConnection+s.Name
+		if !member || b.String(key) == "" {
+			continue
+		}
+		if !slices.ContainsFunc(b.stores(), func(v connection.Values) bool { return v[s.Name].Key == key }) {
+			return fmt.Sprintf("%s has no effect on the configured stores: it applies to %surl or a restore with %s://",
+				key, strings.TrimSuffix(key, s.Name), cmp.Or(s.Scheme, "s3://, azblob:// or gs"))
+		}
+	}
+	return ""
+}
+
+// stores returns the settings of each store that the broker may write to.
+func (b *Broker) stores() []connection.Values {
+	tiered, previous := b.Connection(TieredConnection), b.Connection(PreviousConnection)
+	stores := []connection.Values{
+		tiered.Resolve(b.String(RemoteURL)), tiered.Resolve(b.String(IcebergURL)),
+		b.Connection(BackupConnection).Resolve(b.BackupURL()), previous.Resolve(previous.Get(connection.URL)),
+	}
+	if b.String(IcebergRESTURL) != "" { // the catalog chooses the cloud
+		for _, scheme := range []string{connection.S3, connection.Azure, connection.Google} {
+			stores = append(stores, tiered.Resolve(scheme+"://"))
+		}
+	}
+	return stores
+}
