@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -26,9 +25,10 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
+	"github.com/troupe-broker/troupe/actors/env/awsauth"
 	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
-	"github.com/troupe-broker/troupe/actors/internal/s3client"
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 )
 
@@ -63,11 +63,11 @@ type Lake struct {
 	catalog            catalog.Catalog
 	registry           *sr.Client // nil without one
 	schemas            *codec.Codec
-	signing            *s3client.Client // nil without SigV4
-	buffered           atomic.Int64     // bytes of the rows of all tables that are in memory
+	signing            *awsauth.Provider // nil without SigV4
+	buffered           atomic.Int64      // bytes of the rows of all tables that are in memory
 }
 
-// NewLake validates a configuration. It touches neither the network nor files.
+// NewLake validates a configuration. It makes no request.
 func NewLake(c LakeConfig) (_ *Lake, err error) {
 	s := lakeSettings.Filled(c.Settings)
 	l := &Lake{
@@ -89,11 +89,12 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 		return l, err
 	}
 	u, err := url.Parse(s.Text(storageURL))
-	if err != nil || u.User != nil || u.RawQuery != "" || (u.Scheme != "s3" || u.Host == "") &&
+	if err != nil || u.User != nil || u.RawQuery != "" || (connection.Cloud(u.String()) == "" || u.Host == "") &&
 		(u.Scheme != "file" || u.Host != "" || len(u.Path) < 2) {
-		return nil, errors.New(storageURL + " must be s3://bucket/prefix or file:///directory")
+		return nil, errors.New(storageURL + " must be " + connection.URLForms)
 	}
-	warehouse := u.Scheme + "://" + u.Host + strings.TrimSuffix(path.Clean("/"+u.Path), "/")
+	c.Store.URL = u.Scheme + "://" + u.Host + strings.TrimSuffix(path.Clean("/"+u.Path), "/")
+	warehouse := c.Store.Location()
 	l.catalog = &catalog.Store{Files: l.files, Warehouse: warehouse}
 	return l, l.files.Root(warehouse)
 }
@@ -138,7 +139,7 @@ func registryOf(s connect.Config, own http.RoundTripper) (*sr.Client, error) {
 }
 
 // restClient returns a client that authenticates to the REST catalog.
-func (l *Lake) restClient(s connect.Config, store objectstore.Config) (_ *http.Client, err error) {
+func (l *Lake) restClient(s connect.Config, store objectstore.Config) (*http.Client, error) {
 	token, credential := s.Text("iceberg.rest.token"), s.Text("iceberg.rest.credential")
 	service, transport := s.Text("iceberg.rest.sigv4.service"), httpclient.Shared()
 	switch {
@@ -154,16 +155,13 @@ func (l *Lake) restClient(s connect.Config, store objectstore.Config) (_ *http.C
 		c.ClientID, c.ClientSecret, _ = strings.Cut(credential, ":")
 		transport = &renewing{config: c}
 	case service != "":
-		region := cmp.Or(store.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1")
-		l.signing, err = s3client.New(s3client.Config{Region: region, Credentials: s3client.Credentials{
-			AccessKeyID: store.AccessKeyID, SecretAccessKey: store.SecretAccessKey, SessionToken: store.SessionToken,
-			RoleARN: store.RoleARN, ExternalID: store.ExternalID, STSEndpoint: store.STSEndpoint,
-		}})
+		region, keys := store.AWS()
+		l.signing = awsauth.New(keys, region, nil)
 		transport = signing{l.signing, region, service}
 	}
 	// It follows no redirect, because the transports would send the credentials to any other host.
 	options := httpclient.Options{Transport: transport, Timeout: requestTimeout, ResponseMax: responseMax}
-	return httpclient.New(options), err
+	return httpclient.New(options), nil
 }
 
 // renewing fetches a new token when the last has expired or was refused, as it is after a restart of some catalogs.
@@ -193,7 +191,7 @@ func (t *renewing) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 }
 
 type signing struct {
-	keys            *s3client.Client
+	keys            *awsauth.Provider
 	region, service string
 }
 

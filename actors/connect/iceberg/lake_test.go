@@ -63,7 +63,7 @@ func TestCheck(t *testing.T) {
 	for want, config := range map[string]connect.Config{
 		"":                 {storageURL: dir},
 		"exactly one":      {},
-		"must be s3://":    {storageURL: "gs://bucket"},
+		"must be s3://":    {storageURL: "ftp://bucket"},
 		"has one topic":    {storageURL: dir, tableName: "t", "topics": "a,b"},
 		"only committed":   {storageURL: dir, "consumer.override.isolation.level": "read_uncommitted"},
 		"/v1/config: 404":  {restURL: notACatalog.URL},

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/partitioning"
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 )
 
 // Sink is the connector.
@@ -49,7 +50,7 @@ const (
 // lakeSettings are broker settings too.
 var lakeSettings = connect.Settings{
 	{Name: storageURL, Type: connect.Text, Importance: connect.High, Group: "Catalog",
-		Doc: "Directory of the tables, as s3://bucket/prefix or file:///dir, if there is no REST catalog."},
+		Doc: "Directory of the tables, as an s3://, azblob://, gs:// or file:// URL, if there is no REST catalog."},
 	{Name: "iceberg.namespace", Type: connect.Text, Default: "kafka", Valid: matching(`^[a-z0-9_]+$`), Group: "Catalog",
 		Doc: "Namespace of the tables; that of dead-letter tables has the suffix _dlq."},
 	{Name: restURL, Type: connect.Text, Importance: connect.High, Group: "Catalog", Valid: matching(`^$|^https?://`),
@@ -81,6 +82,8 @@ var storeSettings = connect.Settings{
 	{Name: "s3.credentials.provider.sts.role.arn", Type: connect.Text, Group: "S3", Doc: "A role to assume."},
 	{Name: "s3.credentials.provider.sts.role.external.id", Type: connect.Text, Group: "S3",
 		Doc: "External ID that the role requires."},
+	{Name: "s3.ssea.name", Type: connect.Text, Group: "S3", Doc: "Server-side encryption: AES256 or aws:kms."},
+	{Name: "s3.sse.kms.key.id", Type: connect.Text, Group: "S3", Doc: "The KMS key to encrypt with."},
 }
 
 // tableSettings are topic settings too.
@@ -115,13 +118,26 @@ func matching(pattern string) func(string) error {
 	}
 }
 
+// storeKeys maps connection settings to storeSettings.
+var storeKeys = map[string]string{
+	connection.Endpoint: "store.url", connection.Region: "s3.region", connection.AccessKeyID: "aws.access.key.id",
+	connection.SecretAccessKey: "aws.secret.access.key", connection.SessionToken: "aws.session.token",
+	connection.RoleARN:    "s3.credentials.provider.sts.role.arn",
+	connection.ExternalID: "s3.credentials.provider.sts.role.external.id",
+	connection.SSE:        "s3.ssea.name", connection.KMSKey: "s3.sse.kms.key.id",
+}
+
+// accessOf applies the settings only to S3, and leaves other clouds to the worker's environment. Otherwise a user of
+// the REST API could have the worker's bearer token sent to any server.
 func accessOf(c connect.Config) objectstore.Config {
-	return objectstore.Config{
-		Endpoint: c.Text("store.url"), Region: c.Text("s3.region"), AccessKeyID: c.Text("aws.access.key.id"),
-		SecretAccessKey: c.Text("aws.secret.access.key"), SessionToken: c.Text("aws.session.token"),
-		RoleARN:    c.Text("s3.credentials.provider.sts.role.arn"),
-		ExternalID: c.Text("s3.credentials.provider.sts.role.external.id"),
+	values := map[string]string{connection.URL: "s3://"}
+	for name, key := range storeKeys {
+		values[name] = c.Text(key)
 	}
+	return objectstore.Config{Connection: &connection.Family{
+		Key: func(name string) string { return storeKeys[name] },
+		Get: func(name string) string { return values[name] },
+	}}
 }
 
 func check(ctx context.Context, c connect.Config) map[string][]string {
@@ -133,6 +149,13 @@ func check(ctx context.Context, c connect.Config) map[string][]string {
 		return wrong(tableName, "a table has one topic, which topics must name: give it a connector of its own")
 	case strings.EqualFold(strings.TrimSpace(c.Text("consumer.override.isolation.level")), "read_uncommitted"):
 		return wrong("consumer.override.isolation.level", "a table has only committed records")
+	}
+	if cloud := connection.Cloud(c.Text(storageURL)); cloud == connection.Azure || cloud == connection.Google {
+		for _, s := range storeSettings {
+			if c.Text(s.Name) != "" {
+				return wrong(s.Name, "it applies only to s3://; other clouds use the worker's environment")
+			}
+		}
 	}
 	lake, err := NewLake(LakeConfig{Settings: c, Store: accessOf(c)})
 	if err == nil {

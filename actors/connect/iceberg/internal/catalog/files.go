@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/url"
 	"strings"
 	"sync"
 
@@ -70,11 +69,8 @@ func (f *Files) locate(file string) (*objectstore.Store, string, error) {
 			return s, file[i+1:], nil
 		}
 	}
-	root, config := file[:strings.LastIndex(file, "/")+1], f.access
-	scheme, rest, _ := strings.Cut(root, "://")
-	host, path, _ := strings.Cut(rest, "/")
-	config.URL = (&url.URL{Scheme: scheme, Host: host, Path: "/" + path}).String()
-	s, err := objectstore.Open(config)
+	root := file[:strings.LastIndex(file, "/")+1]
+	s, err := objectstore.OpenLocation(f.access, root)
 	if err != nil {
 		return nil, "", fmt.Errorf("cannot access %s: %w", root, err)
 	}

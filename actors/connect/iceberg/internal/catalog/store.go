@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -61,6 +62,8 @@ func parse(file string, content []byte) (Version, error) {
 type Store struct {
 	Files     *Files
 	Warehouse string // without a slash at the end
+
+	fenced atomic.Bool // the store has refused to create a file twice
 }
 
 func (s *Store) location(name Name) string {
@@ -125,7 +128,29 @@ func (s *Store) Load(ctx context.Context, name Name) (Version, error) {
 	if hint, _ := s.Files.Read(ctx, s.hint(name)); string(hint) != strconv.Itoa(numberOf(file)) {
 		err = s.announce(ctx, name, numberOf(file))
 	}
-	return v, err
+	if err != nil {
+		return v, err
+	}
+	return v, s.checkFencing(ctx, name, numberOf(file))
+}
+
+// checkFencing fails if the store overwrites a file that it is asked to create, because two writers could then commit
+// the same version. It tries the hint, which is harmless to overwrite, and twice, in case that was just deleted.
+func (s *Store) checkFencing(ctx context.Context, name Name, number int) error {
+	if s.fenced.Load() {
+		return nil
+	}
+	for range 2 {
+		err := s.Files.create(ctx, s.hint(name), []byte(strconv.Itoa(number)))
+		if errors.Is(err, fs.ErrExist) {
+			s.fenced.Store(true)
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%s ignores conditional writes (If-None-Match: *), so commits could be lost: set "+
+		"iceberg.storage.url to another store (gs:// for Google Cloud Storage), or set iceberg.rest.url", s.Warehouse)
 }
 
 func (s *Store) hint(name Name) string { return s.directory(name) + "/version-hint.text" }

@@ -2,13 +2,19 @@ package catalog
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
+	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 var orders = Name{"kafka", "orders"}
@@ -97,5 +103,29 @@ func TestProveUnneeded(t *testing.T) {
 		if err := proveUnneeded(c.listed, []string{versionName(c.version)}); (err == nil) != c.unneeded {
 			t.Errorf("%+v: got %v", c, err)
 		}
+	}
+}
+
+func TestAStoreThatIgnoresConditionalWritesIsRefused(t *testing.T) {
+	backend := s3mem.New()
+	listener, err := process.ListenLoopback()
+	if err := errors.Join(err, backend.CreateBucket("bucket")); err != nil {
+		t.Fatal(err)
+	}
+	s3 := gofakes3.New(backend).Server()
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("If-None-Match")
+		s3.ServeHTTP(w, r)
+	})}
+	go func() { _ = server.Serve(listener) }()
+	defer func() { _ = server.Close() }()
+	access := objectstore.Config{Endpoint: "http://" + listener.Addr().String(), AccessKeyID: "a", SecretAccessKey: "b"}
+	s, table := &Store{Files: NewFiles(access), Warehouse: "s3://bucket"}, Name{"n", "t"}
+	defer s.Files.Close()
+	if err := s.Create(t.Context(), table, format.Schema{}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Load(t.Context(), table); !strings.Contains(fmt.Sprint(err), "ignores conditional writes") {
+		t.Errorf("got %v", err)
 	}
 }
