@@ -5,18 +5,22 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
-// OpenStore opens the store of a URL with a broker's endpoint and credentials. It makes no request.
+// OpenStore opens the backup at a URL. It makes no request.
 func OpenStore(s *config.Broker, url string) (*objectstore.Store, error) {
-	return objectstore.Open(StoreConfig(s, url))
+	return objectstore.Open(BackupStoreConfig(s, url))
 }
 
-// StoreConfig returns the broker's endpoint and credentials for the store at url.
+// StoreConfig says how a broker reaches tiered storage or Iceberg tables at url.
 func StoreConfig(s *config.Broker, url string) objectstore.Config {
-	setting := func(name string) string { return s.String("remote.storage." + name) }
-	return objectstore.Config{
-		URL: url, Endpoint: setting("endpoint"), Region: setting("region"),
-		AccessKeyID: setting("access.key.id"), SecretAccessKey: setting("secret.access.key"),
-		SessionToken: setting("session.token"), RoleARN: setting("role.arn"),
-		ExternalID: setting("role.external.id"), STSEndpoint: setting("sts.endpoint"),
-	}
+	return objectstore.Config{URL: url, Connection: s.Connection(config.TieredConnection)}
+}
+
+// BackupStoreConfig says how a broker reaches a backup at url, also if that is the URL of tiered storage.
+func BackupStoreConfig(s *config.Broker, url string) objectstore.Config {
+	return objectstore.Config{URL: url, Connection: s.Connection(config.BackupConnection)}
+}
+
+// PreviousStoreConfig says how a broker reaches the store at url from which tiered storage moves.
+func PreviousStoreConfig(s *config.Broker, url string) objectstore.Config {
+	return objectstore.Config{URL: url, Connection: s.Connection(config.PreviousConnection)}
 }

@@ -19,7 +19,7 @@ type Stores struct {
 	open      func(url string) (env.ObjectStore, error)
 
 	mu     sync.Mutex
-	byURL  map[string]env.ObjectStore
+	byURL  map[storeKey]env.ObjectStore
 	opened []*objectstore.Store
 	closed bool
 }
@@ -28,35 +28,44 @@ type Stores struct {
 func NewStores(
 	s *config.Broker, img func() *image.Image, own env.ObjectStore, open func(string) (env.ObjectStore, error),
 ) *Stores {
-	stores := &Stores{settings: s, image: img, open: open, byURL: map[string]env.ObjectStore{}}
+	stores := &Stores{settings: s, image: img, open: open, byURL: map[storeKey]env.ObjectStore{}}
 	stores.locations = config.StoreLocations(s.Values().Static)
 	if own != nil {
-		stores.byURL[s.String(config.RemoteURL)] = own
+		stores.byURL[storeKey{config.TieredConnection, s.String(config.RemoteURL)}] = own
+		stores.byURL[storeKey{config.BackupConnection, s.String(config.RemoteURL)}] = own
 	}
 	return stores
 }
 
-// Open returns the store of a URL.
-func (s *Stores) Open(url string) (store env.ObjectStore, err error) {
+// storeKey has the family of settings, because one URL can name buckets on two servers.
+type storeKey struct{ family, url string }
+
+// Open returns the store of a backup's URL.
+func (s *Stores) Open(url string) (env.ObjectStore, error) {
+	return s.openWith(config.BackupConnection, BackupStoreConfig(s.settings, url))
+}
+
+func (s *Stores) openWith(family string, c objectstore.Config) (store env.ObjectStore, err error) {
+	key := storeKey{family, c.URL}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	store = s.byURL[url]
+	store = s.byURL[key]
 	switch {
 	case store != nil:
 		return store, nil
 	case s.closed:
 		return nil, objectstore.ErrClosed
 	case s.open != nil:
-		store, err = s.open(url)
+		store, err = s.open(c.URL)
 	default:
 		var opened *objectstore.Store
-		if opened, err = OpenStore(s.settings, url); err == nil {
+		if opened, err = objectstore.Open(c); err == nil {
 			store = opened
 			s.opened = append(s.opened, opened)
 		}
 	}
 	if err == nil {
-		s.byURL[url] = store
+		s.byURL[key] = store
 	}
 	return store, err
 }
@@ -84,9 +93,10 @@ func (s *Stores) Close() {
 }
 
 func (s *Stores) openOwn() (env.ObjectStore, error) {
-	return s.Open(s.settings.String(config.RemoteURL))
+	return s.openWith(config.TieredConnection, StoreConfig(s.settings, s.settings.String(config.RemoteURL)))
 }
 
 func (s *Stores) openPrevious() (env.ObjectStore, error) {
-	return s.Open(s.settings.String(config.PreviousRemoteURL))
+	url := s.settings.String(config.PreviousRemoteURL)
+	return s.openWith(config.PreviousConnection, PreviousStoreConfig(s.settings, url))
 }
