@@ -36,6 +36,12 @@ type object struct {
 // partMin is the minimum size of a part other than the last. Source: the limits of Amazon S3.
 const partMin = 5 << 20
 
+// objectSizeMax is the size at which an object takes no more records. An upload has at most 10,000 parts; the rest are
+// for what the encoder still buffers. It ignores the actual part size, which may differ when records are redelivered.
+const objectSizeMax = 9000 * partMin
+
+func (o *object) full() bool { return o.sent+int64(o.kept.Len()) >= objectSizeMax }
+
 // Write never fails.
 func (o *object) Write(p []byte) (int, error) { return o.kept.Write(p) }
 

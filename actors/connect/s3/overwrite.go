@@ -34,7 +34,7 @@ func (o *object) checkOverwrite(ctx context.Context) error {
 		stored = info.UserMetadata[firstTimestampKey]
 		return err
 	})
-	if s3client.IsTransient(err) {
+	if s3client.IsTransient(err) || errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
 	// Without s3:ListBucket, S3 also responds with 403 if the object is absent.

@@ -141,10 +141,10 @@ func TestALostUploadIsWrittenAgain(t *testing.T) {
 func TestPermanentErrorsFailTheTask(t *testing.T) {
 	for code, status := range map[string]int{
 		"AccessDenied": 403, "SignatureDoesNotMatch": 403, "ExpiredToken": 400, "NoSuchBucket": 404,
-		"PermanentRedirect": 301,
+		"PermanentRedirect": 301, "NotImplemented": 501, "InvalidObjectState": 403, "KMS.DisabledException": 400,
 	} {
 		b := guardedBucket(t, func(w http.ResponseWriter, r *http.Request) bool {
-			return r.Method != http.MethodHead && refuse(w, r, status, code)
+			return r.Method == http.MethodHead || refuse(w, r, status, code) // HEAD gets 200 without Last-Modified
 		})
 		source := &source{}
 		if err := source.Start(t.Context(), connect.SourceTask{Config: b.config(Source.Settings, nil)}); err != nil {
@@ -189,4 +189,15 @@ func TestARoleIsAssumedWithConfluentsSettings(t *testing.T) {
 		t.Error(findings)
 	}
 	b.put(b.sink(config), records(0, 1))
+}
+
+func TestAnObjectEndsBeforeTheLimitOfParts(t *testing.T) {
+	b := newBucket(t)
+	s := b.sink(connect.Config{"flush.size": "100"})
+	b.put(s, records(0, 2))
+	for f := range s.files {
+		f.object.sent = 9999 * partMin
+	}
+	b.put(s, records(2, 3))
+	b.safe(s, 2)
 }

@@ -217,6 +217,7 @@ func (s *sink) full(p *partition, r *connect.Record, directory string) bool {
 	}
 	f := p.files[directory]
 	return p.ending || p.records >= s.flushSize || f == nil && len(p.files) >= objectsMax ||
+		f != nil && f.object.full() ||
 		s.interval > 0 && r.Timestamp-p.begun >= s.interval.Milliseconds() ||
 		f != nil && s.format.whole && f.schema != r.Value.Schema && !reflect.DeepEqual(f.schema, r.Value.Schema)
 }
