@@ -78,7 +78,8 @@ func (k *check) overwrite(done func(error)) {
 	k.Create(k.key, probeData, func(err error) {
 		switch {
 		case err == nil:
-			err = &Error{Unsupported, "the store ignores conditional writes (If-None-Match: *), which fencing needs"}
+			err = &Error{Unsupported, "the store ignores conditional writes (If-None-Match: *), which fencing needs; " +
+				"for Google Cloud Storage, use gs://"}
 		case errors.Is(err, fs.ErrExist):
 			err = nil
 		}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/status"
@@ -64,8 +65,10 @@ func KindOf(err error) Kind {
 		return Corrupt
 	case errors.Is(err, fs.ErrNotExist):
 		return Missing
-	case errors.Is(err, fs.ErrPermission):
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, env.ErrArchived):
 		return Denied
+	case errors.Is(err, errors.ErrUnsupported):
+		return Unsupported
 	}
 	return Unavailable
 }
