@@ -22,9 +22,7 @@ type remoteStore struct {
 
 func addStoreFlags(cmd *cobra.Command) *remoteStore {
 	s := &remoteStore{}
-	cmd.Flags().StringVar(&s.config.Endpoint, "endpoint", "", "`URL` of an S3-compatible server")
-	cmd.Flags().StringVar(&s.config.Region, "region", "", "`region` of the bucket")
-	cmd.Flags().StringVar(&s.config.RoleARN, "role-arn", "", "`ARN` of a role to assume")
+	s.config.Connection = addConnectionFlags(cmd)
 	return s
 }
 
@@ -33,6 +31,9 @@ func (s *remoteStore) open(ctx context.Context, url string, topics []string) (
 	_ *remotelog.Reader, _ []remotelog.Log, err error,
 ) {
 	s.config.URL = url
+	if err := checkConnectionFlags(s.config); err != nil {
+		return nil, nil, err
+	}
 	s.store, err = objectstore.Open(s.config)
 	if err != nil {
 		return nil, nil, problem.Usage("", "%v", err)
