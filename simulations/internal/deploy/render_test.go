@@ -201,13 +201,15 @@ func TestTieredStorageTakesItsKeysFromASecret(t *testing.T) {
 func TestBackupsTakeTheirKeyFromASecret(t *testing.T) {
 	needNetwork(t)
 	t.Parallel()
-	m := render(t, "n", `security: {open: true}, tieredStorage: {url: "s3://b/p"},
-		backup: {enabled: true, url: "s3://c", retentionMs: 2592000000, encryptionKey: {secret: s}}`)
+	m := render(t, "n", `security: {open: true}, tieredStorage: {url: "gs://b/p"},
+		backup: {enabled: true, url: "azblob://c", azureAccount: a, retentionMs: 2592000000,
+		encryptionKey: {secret: s}}`)
 	got, err := properties.Map(string(m.secrets["n-troupe-config"]["n-troupe-0.properties"]))
 	must(t, err)
 	maps.DeleteFunc(got, func(key, _ string) bool { return !strings.HasPrefix(key, "backup.") })
 	if want := map[string]string{
-		"backup.enable": "true", "backup.url": "s3://c", "backup.retention.ms": "2592000000",
+		"backup.enable": "true", "backup.url": "azblob://c", "backup.retention.ms": "2592000000",
+		"backup.azure.account": "a",
 	}; !maps.Equal(got, want) {
 		t.Errorf("settings %q, want %q", got, want)
 	}

@@ -24,11 +24,12 @@ secretConfig: {}  # broker settings from Secrets, as SETTING: {name: SECRET, key
 secretMounts: []  # names of Secrets to mount at /etc/troupe/secrets/NAME
 env: {}  # variables other than broker settings, as NAME: VALUE, or NAME: {valueFrom: SOURCE} as in a pod
 
-tieredStorage:
-  url: ""  # s3://BUCKET/PREFIX: turns on tiered storage; each cluster needs a prefix of its own
-  endpoint: ""  # of an S3-compatible store; default: Amazon S3
+tieredStorage:  # the other connection settings go in config and secretConfig
+  url: ""  # s3://, azblob:// or gs://BUCKET/PREFIX: turns on tiered storage; each cluster needs a prefix of its own
+  endpoint: ""  # default: the cloud's public one
   region: ""
-  credentials:  # static keys; without them, the AWS chain, which includes web identity
+  azureAccount: ""  # the storage account of azblob://
+  credentials:  # static S3 keys; without them, the AWS chain, which includes web identity
     secret: ""  # an existing Secret
     accessKeyIdKey: AWS_ACCESS_KEY_ID
     secretAccessKeyKey: AWS_SECRET_ACCESS_KEY
@@ -37,7 +38,11 @@ tieredStorage:
 
 backup:
   enabled: false  # continuous backup of all topics and the metadata; needs tieredStorage.url and encryptionKey.secret
-  url: ""  # s3://BUCKET/PREFIX, with the endpoint and credentials of tieredStorage; default: tieredStorage.url
+  url: ""  # default: tieredStorage.url
+  endpoint: ""  # these four are as in tieredStorage, for a backup in another region, account or cloud
+  region: ""
+  roleArn: ""
+  azureAccount: ""
   encryptionKey:  # random text of at least 32 characters; a restore needs it, so keep a copy outside Kubernetes
     secret: ""  # an existing Secret
     key: BACKUP_ENCRYPTION_KEY

@@ -46,7 +46,7 @@ labels:
   {{- $secretConfig := dict }}
   {{- with .Values.tieredStorage }}
     {{- range $key, $value := dict "url" .url "endpoint" .endpoint "region" .region "role.arn" .roleArn
-      "cache.bytes" .cacheBytes }}
+      "azure.account" .azureAccount "cache.bytes" .cacheBytes }}
       {{- if $value }}{{ $_ := set $config (print "remote.storage." $key) $value }}{{ end }}
     {{- end }}
     {{- with .credentials }}
@@ -57,7 +57,8 @@ labels:
     {{- end }}
   {{- end }}
   {{- with .Values.backup }}
-    {{- range $key, $value := dict "enable" .enabled "url" .url "interval.ms" .intervalMs "retention.ms" .retentionMs }}
+    {{- range $key, $value := dict "enable" .enabled "url" .url "interval.ms" .intervalMs "retention.ms" .retentionMs
+      "endpoint" .endpoint "region" .region "role.arn" .roleArn "azure.account" .azureAccount }}
       {{- if $value }}{{ $_ := set $config (print "backup." $key) $value }}{{ end }}
     {{- end }}
     {{- with .encryptionKey }}
