@@ -31,7 +31,8 @@ type ObjectServer struct {
 
 	subject Subject
 	dir     string
-	running *Broker // nil while it is stopped
+	ready   func(context.Context) error // creates the bucket
+	running *Broker                     // nil while it is stopped
 }
 
 // StartMinIO starts the program minio (need.MinIO) on port and port+1, with its data and log below dir.
@@ -65,10 +66,19 @@ func StartSeaweedFS(program, dir string, port int, flags ...string) (*ObjectServ
 }
 
 func startObjectServer(name, dir string, port int, command func(data string) *exec.Cmd) (*ObjectServer, error) {
-	if port < 1 || port+7 >= 32768 {
-		return nil, fmt.Errorf("%s: port %d is not below the range for outgoing connections", name, port)
+	s := &ObjectServer{}
+	s.ready = s.prepare
+	if err := s.launch(name, dir, port, command); err != nil {
+		return nil, err
 	}
-	s := &ObjectServer{Endpoint: "http://" + loopback(port), dir: filepath.Join(dir, name)}
+	return s, nil
+}
+
+func (s *ObjectServer) launch(name, dir string, port int, command func(data string) *exec.Cmd) error {
+	if port < 1 || port+7 >= 32768 {
+		return fmt.Errorf("%s: port %d is not below the range for outgoing connections", name, port)
+	}
+	s.Endpoint, s.dir = "http://"+loopback(port), filepath.Join(dir, name)
 	s.subject = Subject{Name: name, Addr: loopback(port)}
 	s.subject.Command = func(data string, _ map[string]string) (*exec.Cmd, error) {
 		cmd := command(data)
@@ -76,10 +86,7 @@ func startObjectServer(name, dir string, port int, command func(data string) *ex
 		cmd.Env = append(cmd.Env, "HOME="+dir, "AWS_EC2_METADATA_DISABLED=true")
 		return cmd, nil
 	}
-	if err := s.Start(); err != nil {
-		return nil, err
-	}
-	return s, nil
+	return s.Start()
 }
 
 // Config returns the settings for a prefix in the bucket. To go through an ObjectProxy, replace Endpoint.
@@ -108,7 +115,7 @@ func (s *ObjectServer) Start() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
 	defer cancel()
-	for err = s.prepare(ctx); err != nil; err = s.prepare(ctx) {
+	for err = s.ready(ctx); err != nil; err = s.ready(ctx) {
 		if ctx.Err() != nil || exited(s.running.cmd.Process.Pid) {
 			defer s.Kill()
 			return fmt.Errorf("%s is not ready: %w; its log ends:\n%s", s.subject.Name, err, s.running.Tail())

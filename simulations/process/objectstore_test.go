@@ -88,21 +88,8 @@ func testObjectServer(t *testing.T, server *process.ObjectServer, known storetes
 
 // testCorruptUploads changes the first byte of an upload in transit, with a size below and above that of the probe.
 func testCorruptUploads(t *testing.T, server *process.ObjectServer) {
-	listener, err := process.ListenLoopback()
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy := &http.Server{Handler: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host = "http", strings.TrimPrefix(server.Endpoint, "http://")
-		if r.In.Method == http.MethodPut && strings.HasSuffix(r.In.URL.Path, "/key") {
-			data, _ := io.ReadAll(r.In.Body)
-			r.Out.Body = io.NopCloser(bytes.NewReader(bytes.Replace(data, []byte{0}, []byte{1}, 1)))
-		}
-	}}}
-	go func() { _ = proxy.Serve(listener) }()
-	defer func() { _ = proxy.Close() }()
 	config := server.Config("corrupt")
-	config.Endpoint = "http://" + listener.Addr().String()
+	config.Endpoint = corruptingProxy(t, strings.TrimPrefix(server.Endpoint, "http://"))
 	store := openStore(t, config)
 	for _, size := range []int{100, 1 << 20} {
 		if err := store.Create("key", make([]byte, size)); err == nil || errors.Is(err, fs.ErrExist) {
@@ -112,4 +99,22 @@ func testCorruptUploads(t *testing.T, server *process.ObjectServer) {
 	if keys, err := store.Keys("", "", 10); err != nil || keys != nil {
 		t.Errorf("the bucket has %q, %v", keys, err)
 	}
+}
+
+// corruptingProxy changes the first zero byte in the uploads of an object named key.
+func corruptingProxy(t *testing.T, host string) (endpoint string) {
+	listener, err := process.ListenLoopback()
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := &http.Server{Handler: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", host
+		if r.In.Method == http.MethodPost || r.In.Method == http.MethodPut && strings.HasSuffix(r.In.URL.Path, "/key") {
+			data, _ := io.ReadAll(r.In.Body)
+			r.Out.Body = io.NopCloser(bytes.NewReader(bytes.Replace(data, []byte{0}, []byte{1}, 1)))
+		}
+	}}}
+	go func() { _ = proxy.Serve(listener) }()
+	t.Cleanup(func() { _ = proxy.Close() })
+	return "http://" + listener.Addr().String()
 }

@@ -79,6 +79,18 @@ func MinIO(t testing.TB) string {
 	return Installed(t, "minio/bin/minio")
 }
 
+// Azurite returns the paths for process.StartAzurite.
+func Azurite(t testing.TB) (node, script string) {
+	t.Helper()
+	return Installed(t, "clients/node/bin/node"), Installed(t, "azurite/node_modules/.bin/azurite-blob")
+}
+
+// FakeGCS returns the path of the program for process.StartFakeGCS.
+func FakeGCS(t testing.TB) string {
+	t.Helper()
+	return Installed(t, "fake-gcs-server/fake-gcs-server")
+}
+
 // AvroJars returns the directory of Apache Avro for Java.
 func AvroJars(t testing.TB) string {
 	t.Helper()
