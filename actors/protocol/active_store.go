@@ -49,9 +49,10 @@ func (m StoreMove) Copying() bool { return m.From != "" && !m.Done }
 // IsAt reports whether a location is known to be the active store.
 func (s ActiveStore) IsAt(location string) bool { return slices.Contains(s.Locations, location) }
 
-// UsedBy returns the location at which a node reads and writes the catalog.
+// UsedBy returns the location at which a node reads and writes the catalog. A previous store that is not known may be
+// the active one under another name.
 func (s ActiveStore) UsedBy(node StoreLocations) string {
-	if node.Previous != "" && !s.IsAt(node.Own) && (len(s.Locations) == 0 || s.IsAt(node.Previous)) {
+	if node.Previous != "" && !s.IsAt(node.Own) && (s.IsAt(node.Previous) || s.Move.From != node.Previous) {
 		return node.Previous
 	}
 	return node.Own

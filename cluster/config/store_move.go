@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -12,22 +13,24 @@ const PreviousRemoteURL = "remote.storage.previous.url"
 
 // StoreLocations returns the object stores for tiered storage that a broker's sorted static settings name.
 func StoreLocations(static []protocol.ConfigEntry) protocol.StoreLocations {
-	get := func(key string) string {
-		value, _ := Find(static, key)
-		return strings.TrimRight(strings.TrimSpace(value), "/")
+	family := func(prefix string, parent *connection.Family) *connection.Family {
+		get := func(name string) string {
+			value, _ := Find(static, prefix+name)
+			return strings.TrimRight(strings.TrimSpace(value), "/")
+		}
+		return &connection.Family{Key: func(name string) string { return prefix + name }, Get: get, Parent: parent}
 	}
-	endpoint := get("remote.storage.endpoint")
-	return protocol.StoreLocations{
-		Own:      location(get(RemoteURL), endpoint),
-		Previous: location(get(PreviousRemoteURL), cmp.Or(get("remote.storage.previous.endpoint"), endpoint)),
-	}
+	own := family(TieredConnection, nil)
+	return protocol.StoreLocations{Own: location(own), Previous: location(family(PreviousConnection, own))}
 }
 
-func location(url, endpoint string) string {
-	if url == "" || endpoint == "" || strings.HasPrefix(url, "file:") {
-		return url
+func location(f *connection.Family) string {
+	url := f.Get(connection.URL)
+	values := f.Resolve(url)
+	if server := cmp.Or(values[connection.Endpoint].Text, values[connection.AzureAccount].Text); server != "" {
+		return url + " at " + server
 	}
-	return url + " at " + endpoint
+	return url
 }
 
 // checkStoreMove refuses a move that has no destination, or that would leave the backup behind.

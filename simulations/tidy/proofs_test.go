@@ -21,8 +21,10 @@ var storeUsers = []string{
 var withoutProof = map[string]string{
 	"partition/internal/remote/bucket.Client.Create":       "forwards its caller's request",
 	"partition/internal/remote/bucket.Client.Delete":       "forwards its caller's request",
-	"cmd/internal/service/restore.tiered.Create":           "forwards its caller's request",
-	"cmd/internal/service/restore.tiered.Delete":           "forwards its caller's request",
+	"cmd/internal/service/restore.prefixed.Create":         "forwards its caller's request",
+	"cmd/internal/service/restore.prefixed.Delete":         "forwards its caller's request",
+	"cmd/internal/service/restore.Tiered.Create":           "forwards its caller's request",
+	"cmd/internal/service/restore.Tiered.Delete":           "forwards its caller's request",
 	"actors/connect/iceberg/internal/catalog.Files.create": "forwards its caller's request",
 	"actors/connect/iceberg/internal/catalog.Files.Delete": "forwards its caller's request",
 	"actors/connect/iceberg/internal/catalog.Store.write":  "carries out Catalog.Create and Catalog.Commit",
@@ -34,6 +36,8 @@ var withoutProof = map[string]string{
 	"actors/connect/iceberg.deadLetters.add":           "only adds row deletions to an edit",
 
 	"actors/connect/iceberg/internal/catalog.Store.checkFencing": "rewrites the version hint",
+	"partition/internal/remote/bucket.Client.CheckDistinct":      "deletes its own probe",
+	"partition/internal/remote/uploader.mover.copy":              "replaces a corrupt copy with a verified one",
 }
 
 // TestDeletionsAndCommitsAssertAProof wants these lines before each deletion of an object and each commit to a catalog:

@@ -99,6 +99,14 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 	return l, l.files.Root(warehouse)
 }
 
+// warning is about the store of all tables, and usually empty.
+func (l *Lake) warning() string {
+	if s, ok := l.catalog.(*catalog.Store); ok {
+		return s.Warning()
+	}
+	return ""
+}
+
 // Close cancels the requests in flight.
 func (l *Lake) Close() {
 	l.files.Close()

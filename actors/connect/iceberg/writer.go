@@ -194,6 +194,9 @@ func (w *writer) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if warning := w.lake.warning(); warning != "" {
+		connect.Warn(w.task.Log, "%s", warning)
+	}
 	mode, wanted := t.Properties[modeKey], w.task.Config.Text(modeSetting)
 	if wanted != auto && wanted != mode {
 		return &StopError{fmt.Sprintf("the table was created in %s mode, and %s is %s", mode, modeSetting, wanted),
@@ -376,6 +379,9 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s.Rows, s.Bytes = t.Usage()
 	s.Files, s.Skipped, s.LastCommit = int64(len(t.Data)), t.Checkpoint.Skipped, t.Checkpoint.Time
 	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings)
+	if warning := w.lake.warning(); warning != "" {
+		s.Warnings = append(s.Warnings, warning)
+	}
 	if errors.Is(w.maintenanceError, fs.ErrNotExist) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("a file of the table is missing (%v): restore it, or %s",
 			w.maintenanceError, startOver))

@@ -23,7 +23,8 @@ import (
 // Region returns that of the environment, or else of the profile, which it reads. It may be empty.
 func (c Credentials) Region() string {
 	region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
-	if region != "" || c.AccessKeyID != "" {
+	keysInEnvironment := os.Getenv("AWS_ACCESS_KEY_ID") != "" && c.selectedProfile() == ""
+	if region != "" || c.AccessKeyID != "" || keysInEnvironment {
 		return region
 	}
 	profile, _ := loadProfile(c.profileName()) // Provider.Keys reports the error

@@ -54,6 +54,10 @@ func (b *bucket) list(ctx context.Context, prefix, after string, limit int) ([]e
 		}
 		start = b.prefix + after
 	}
+	if start != "" && strings.HasSuffix(b.name, "--x-s3") {
+		return nil, fmt.Errorf("%s: directory buckets (S3 Express One Zone) do not list keys in order: use a general "+
+			"purpose bucket (%w)", b.name, errors.ErrUnsupported)
+	}
 	var objects []env.Object
 	var disorder error
 	err := b.client.List(ctx, b.prefix+prefix, start, limit, func(info env.Object) bool {

@@ -24,7 +24,6 @@ func TestOpenNamesTheInvalidSettingWithoutSecrets(t *testing.T) {
 		{func(c *Config) { c.URL = "ftp://bucket" }, `unsupported scheme "ftp"`},
 		{func(c *Config) { c.URL = "gs://bucket" }, "only sent to https://"},
 		{func(c *Config) { c.URL = "azblob://bucket" }, "remote.storage.azure.account"},
-		{func(c *Config) { c.URL = "s3://b--use1-az4--x-s3" }, "directory buckets"},
 		{func(c *Config) { c.URL = "s3://id:hunter2@bucket" }, "must not contain credentials"},
 		{func(c *Config) { c.URL = "s3://id:hunter2/x@bucket" }, "remote.storage.url"},
 		{func(c *Config) { c.URL = "s3://bucket?key=hunter2" }, "query"},
@@ -76,5 +75,18 @@ func TestCallsAfterCloseFailAndTouchNothing(t *testing.T) {
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the root exists: %v", err)
+	}
+}
+
+func TestADirectoryBucketIsUnsupported(t *testing.T) {
+	s, err := Open(Config{
+		URL: "s3://b--use1-az4--x-s3", Endpoint: "http://127.0.0.1:9", AccessKeyID: "a", SecretAccessKey: "b",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if _, err := s.backend.list(t.Context(), "", "a", 1); err == nil || !strings.Contains(err.Error(), "general") {
+		t.Errorf("got %v", err)
 	}
 }

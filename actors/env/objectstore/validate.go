@@ -43,9 +43,6 @@ func (s settings) checkS3(bucket string) error {
 	case s3utils.CheckValidBucketName(bucket) != nil || strings.Contains(bucket, ":"):
 		return s.invalid(connection.URL, "invalid bucket name: expected s3://bucket/prefix, with the server in %s",
 			s.key(connection.Endpoint))
-	case strings.HasSuffix(bucket, "--x-s3"):
-		return s.invalid(connection.URL, "directory buckets (S3 Express One Zone) are not supported, because they do "+
-			"not list keys in order: use a general purpose bucket")
 	case s3client.Offline(class):
 		return s.invalid(connection.StorageClass, "%s is offline, so its objects cannot be read: use GLACIER_IR", class)
 	case s.get(connection.SSE) == "AES256" && s.get(connection.KMSKey) != "":

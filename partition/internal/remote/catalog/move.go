@@ -126,12 +126,7 @@ func (a *actor) switchStore(meta Metadata) {
 	}, func(done func(error)) {
 		a.snapshotForMove(sequence, &proven, done)
 	}, func(done func(error)) {
-		a.target.Create(tiering.EntryKey(sequence), proven.data, func(err error) {
-			if errors.Is(err, fs.ErrExist) {
-				err = errConflict
-			}
-			done(err)
-		})
+		a.putInTarget(proven, done)
 	}, func(done func(error)) {
 		now := a.Metadata()
 		next, err := tiering.Switch(now.Active, proven.entry, meta.Stores)
@@ -140,6 +135,15 @@ func (a *actor) switchStore(meta Metadata) {
 			return
 		}
 		a.setActive(next, done)
+	})
+}
+
+func (a *actor) putInTarget(proven *provenEntry, done func(error)) {
+	a.target.Create(tiering.EntryKey(proven.entry.Sequence), proven.data, func(err error) {
+		if errors.Is(err, fs.ErrExist) {
+			err = errConflict
+		}
+		done(err)
 	})
 }
 

@@ -271,7 +271,7 @@ func (r *repairer) replace(h *tiering.Head, change tiering.Replace, then func(bo
 			r.Repaired.Add(sum.Bytes)
 			r.ctx.Logger().Warn("tiered storage has lost records, and has taken them from the backup", "topic", h.Topic,
 				"partition", h.Partition.Partition, "offset", sum.Base, "bytes", sum.Bytes,
-				"next", "remove any lifecycle rule that expires or archives objects")
+				"next", "remove any lifecycle rule that expires objects")
 		}
 		then(applied, err)
 	})

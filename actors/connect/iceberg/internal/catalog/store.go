@@ -63,7 +63,7 @@ type Store struct {
 	Files     *Files
 	Warehouse string // without a slash at the end
 
-	fenced atomic.Bool // the store has refused to create a file twice
+	fenced, unfenced atomic.Bool // the store has refused to create a file twice, or has done so
 }
 
 func (s *Store) location(name Name) string {
@@ -134,10 +134,10 @@ func (s *Store) Load(ctx context.Context, name Name) (Version, error) {
 	return v, s.checkFencing(ctx, name, numberOf(file))
 }
 
-// checkFencing fails if the store overwrites a file that it is asked to create, because two writers could then commit
+// checkFencing notes if the store overwrites a file that it is asked to create, because two writers could then commit
 // the same version. It tries the hint, which is harmless to overwrite, and twice, in case that was just deleted.
 func (s *Store) checkFencing(ctx context.Context, name Name, number int) error {
-	if s.fenced.Load() {
+	if s.fenced.Load() || s.unfenced.Load() {
 		return nil
 	}
 	for range 2 {
@@ -149,7 +149,16 @@ func (s *Store) checkFencing(ctx context.Context, name Name, number int) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%s ignores conditional writes (If-None-Match: *), so commits could be lost: set "+
+	s.unfenced.Store(true)
+	return nil
+}
+
+// Warning is empty unless the store is known to be unable to reject a stale writer's commit.
+func (s *Store) Warning() string {
+	if !s.unfenced.Load() {
+		return ""
+	}
+	return fmt.Sprintf("%s ignores conditional writes (If-None-Match: *), so commits could be lost: set "+
 		"iceberg.storage.url to another store (gs:// for Google Cloud Storage), or set iceberg.rest.url", s.Warehouse)
 }
 

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -106,7 +105,7 @@ func TestProveUnneeded(t *testing.T) {
 	}
 }
 
-func TestAStoreThatIgnoresConditionalWritesIsRefused(t *testing.T) {
+func TestAStoreThatIgnoresConditionalWritesIsReported(t *testing.T) {
 	backend := s3mem.New()
 	listener, err := process.ListenLoopback()
 	if err := errors.Join(err, backend.CreateBucket("bucket")); err != nil {
@@ -125,7 +124,7 @@ func TestAStoreThatIgnoresConditionalWritesIsRefused(t *testing.T) {
 	if err := s.Create(t.Context(), table, format.Schema{}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Load(t.Context(), table); !strings.Contains(fmt.Sprint(err), "ignores conditional writes") {
-		t.Errorf("got %v", err)
+	if _, err := s.Load(t.Context(), table); err != nil || !strings.Contains(s.Warning(), "ignores conditional") {
+		t.Errorf("got %q, %v", s.Warning(), err)
 	}
 }
