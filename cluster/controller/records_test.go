@@ -51,6 +51,7 @@ func sampleRecords() []image.Record {
 		&image.PartitionTruncated{Topic: id, Partition: 1, Truncation: protocol.Truncation{LeaderEpoch: 2, End: 3}},
 		&image.RemoteGenerationSet{Topic: id, Generation: 2},
 		&image.RemoteStoreSet{Store: protocol.RemoteStore{ID: "s", Sequence: 1 << 40}},
+		&image.ActiveStoreSet{Store: protocol.ActiveStore{Version: 3, Locations: []string{"s3://b"}, ForkEpoch: 9}},
 		&image.RestoreSet{Restore: protocol.Restore{
 			ID: "r", URL: "s3://b", Point: 7, Source: id, Topics: []protocol.TopicID{id}, Partitions: []int32{2},
 			Warnings: []string{"w"},
