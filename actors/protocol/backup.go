@@ -72,6 +72,17 @@ type Restore struct {
 	ProducerID ProducerID
 	// Warnings say what it could not restore.
 	Warnings []string
+
+	// The rest is for a whole cluster. It needs feature level 5, with which the new cluster begins.
+
+	// Branch says that the original still runs, so whatever writes to other systems starts paused.
+	Branch bool
+	// Selection has patterns of the topics to restore, as for path.Match. Empty is all.
+	Selection []string
+	// NoCopy leaves the records in the backup, so the restore stays in RestoreCopying while it has any.
+	NoCopy bool
+	// KeepsOffsets says that the compacted topics that are written again keep their offsets.
+	KeepsOffsets bool
 }
 
 // OfCluster reports whether it restores a whole cluster.

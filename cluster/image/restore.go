@@ -9,6 +9,9 @@ import (
 // RestoresMax bounds the restores of topics that are remembered. The oldest that is done makes room.
 const RestoresMax = 32
 
+// LevelBranches brings branches, and restored heads that name their backup.
+const LevelBranches int16 = 5
+
 // RestoreSet begins a restore, or replaces its state.
 type RestoreSet struct{ Restore protocol.Restore }
 
@@ -54,10 +57,14 @@ func (m *Image) Restoring(tp protocol.TopicPartition) bool {
 }
 
 func (h *hasher) restore(r *protocol.Restore) {
-	for _, s := range slices.Concat([]string{r.ID, r.URL, r.Series, r.Name, string(r.Source[:])}, r.Warnings) {
+	names := []string{r.ID, r.URL, r.Series, r.Name, string(r.Source[:])}
+	for _, s := range slices.Concat(names, r.Warnings, r.Selection) {
 		h.text(s)
 	}
 	h.numbers(r.Point, r.PointTime, r.Started, flag(r.Groups), int64(r.Phase), int64(r.ProducerID))
+	if r.Branch || r.NoCopy || r.KeepsOffsets {
+		h.numbers(flag(r.Branch), flag(r.NoCopy), flag(r.KeepsOffsets))
+	}
 	for i, id := range r.Topics {
 		h.text(string(id[:]))
 		h.numbers(int64(r.Partitions[i]))

@@ -46,6 +46,18 @@ type RestorePlan struct {
 	Newer    Newer    `json:"newer"`
 	Damage   []Damage `json:"damage"`
 	Warnings []string `json:"warnings"`
+
+	// Branch says that the new cluster runs beside its original.
+	Branch bool `json:"branch,omitempty"`
+	// Space has the local directories that the restore of a cluster writes to.
+	Space []RestoreSpace `json:"space,omitempty"`
+}
+
+// RestoreSpace compares the bytes that a restore writes to a directory with the free ones.
+type RestoreSpace struct {
+	Directory string `json:"directory"`
+	Needed    int64  `json:"needed_bytes"`
+	Free      int64  `json:"free_bytes"`
 }
 
 // PlannedTopic is a topic that a restore creates.
@@ -97,6 +109,8 @@ type RestoreProgress struct {
 	Warnings []string `json:"warnings"`
 	// Problem says what holds it up, as far as this node knows.
 	Problem string `json:"problem,omitempty"`
+	// NoCopy says that it leaves the records in the backup, so it is not meant to become independent.
+	NoCopy bool `json:"no_copy,omitempty"`
 }
 
 // Damage is a range of offsets that a restore could not serve.
