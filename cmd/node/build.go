@@ -211,7 +211,7 @@ func Build(e env.Env, c Config) (*Node, error) {
 func (n *Node) open() error {
 	paths, at := directoryPaths(n.settings.LogDirs, n.settings.MetadataLogDir)
 	found := n.config.Cluster
-	found.ID = cmp.Or(found.ID, n.config.NewClusterID)
+	found.ID = cmp.Or(found.ID, n.config.newClusterID(n.env.Rand))
 	dirs, id, err := openDirectories(n.env, paths, n.settings.NodeID, found)
 	if err != nil {
 		return err

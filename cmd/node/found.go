@@ -46,9 +46,12 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 		return func() {}
 	}
 	f := &founder{expect: p.Expect, rand: e.Rand, done: done, known: map[protocol.NodeID]peer.Identity{}, wait: wait{log: c.Logger, trouble: map[string]trouble{}}}
-	f.newID = c.NewClusterID
+	f.newID = c.newClusterID(e.Rand)
 	f.voters, _ = config.ParseVoters(c.Settings.String("controller.quorum.voters")) // validated
 	f.self = peer.Identity{Node: c.Settings.NodeID, Directory: NewID(e.Rand), Incarnation: newIncarnation(e.Rand), Reached: p.Reached}
+	if c.restores() {
+		f.self.Cluster = peer.RestoringID(c.Restore)
+	}
 	system := actors.NewSystem(actors.Config{Address: f.self.Address(), Env: e, Dispatcher: c.Dispatcher, OnFailure: c.OnFailure})
 	pid, err := system.Spawn(actors.Spec{Name: "founder", New: func() actors.Actor { return f }})
 	if err == nil {
@@ -75,6 +78,19 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 		}
 	}
 }
+
+func (c *Config) restores() bool { return c.Restore != nil && c.Restore.Series != "" }
+
+// newClusterID is NewClusterID, except in a restore, where that may be the original's.
+func (c *Config) newClusterID(r env.Rand) string {
+	if c.restores() {
+		return peer.RestoredID(c.Restore, NewID(r))
+	}
+	return c.NewClusterID
+}
+
+const notThisRestore = "that node is not part of this restore, and is left alone: list only the new cluster in " +
+	"peer.join (--join), and give its nodes the same troupe restore flags; a single node needs --bootstrap-expect 1"
 
 // belongs reports whether a directory of the node is part of a cluster.
 func belongs(e env.Env, b *config.Broker) (bool, error) {
@@ -126,7 +142,11 @@ func (f *founder) Receive(ctx *actors.Context, msg any) {
 	case *peer.Changed:
 		f.changed(ctx, m)
 	case *peer.Sought:
-		f.wait.note(m.Address, m.Node != protocol.NoNode, m.End, m.Why)
+		why := m.Why
+		if m.End == peer.EndedCluster && f.self.Cluster != "" {
+			why = notThisRestore
+		}
+		f.wait.note(m.Address, m.Node != protocol.NoNode, m.End, why)
 	case *protocol.PromiseFounding:
 		ctx.Send(m.ReplyTo, &protocol.FoundingPromised{Answer: protocol.Answer{ID: m.ID}, Promised: f.promise(ctx.Mono(), m.Node)})
 	case *protocol.FoundingPromised:
@@ -150,7 +170,7 @@ func (f *founder) changed(ctx *actors.Context, m *peer.Changed) {
 		if f.promised == m.Node && f.until > ctx.Mono() {
 			f.until = ctx.Mono() + returnMax
 		}
-	case m.Peer.Cluster != "":
+	case m.Peer.HasCluster():
 		f.end(Cluster{m.Peer.Cluster, true})
 	case len(f.voters) < 2 || slices.ContainsFunc(f.voters, func(v config.Voter) bool { return v.ID == m.Node }):
 		f.known[m.Node] = m.Peer

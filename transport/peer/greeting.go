@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
@@ -93,7 +94,11 @@ func (g *greeting) say(msg any) {
 
 // begin is the dialer's first word.
 func (g *greeting) begin(lane Lane) {
-	g.say(&hello{versionOldest, versionNewest, lane, *g.self, g.nonce, g.wanted == protocol.NoNode})
+	self := *g.self
+	if g.seeksForRestore() {
+		self.Reached = "" // or the other node would dial back before this one has checked it
+	}
+	g.say(&hello{versionOldest, versionNewest, lane, self, g.nonce, g.wanted == protocol.NoNode})
 }
 
 // hear takes a message of the other side, and its frame. done: the other node has proved who it is; the acceptor must still welcome it. After
@@ -162,7 +167,7 @@ func (g *greeting) judge(p *proof) error {
 	if !g.verify(by, p) || g.shut() {
 		return g.refuse(&EndError{EndedSecret, g.unproved()})
 	}
-	if err := g.self.meet(&g.peer); err != nil {
+	if err := cmp.Or(g.self.meet(&g.peer), g.checkEmptyPeer()); err != nil {
 		return g.refuse(err)
 	}
 	if g.dialed && g.wanted != protocol.NoNode && g.peer.Node != g.wanted {

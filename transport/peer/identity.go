@@ -52,7 +52,8 @@ func (id *Identity) meet(other *Identity) error {
 	switch {
 	case other.Incarnation == id.Incarnation:
 		return &EndError{EndedSelf, "a node connected to itself: remove its own address from the list of other nodes"}
-	case id.Cluster != "" && other.Cluster != "" && other.Cluster != id.Cluster:
+	case id.Cluster != "" && other.Cluster != "" && other.Cluster != id.Cluster &&
+		!id.restoresWith(other) && !other.restoresWith(id):
 		return &EndError{EndedCluster, fmt.Sprintf("one node belongs to cluster %s, the other to cluster %s: clusters cannot be merged; "+
 			"check the address, or start the node that should move with an empty log.dirs", id.Cluster, other.Cluster)}
 	case other.Node == id.Node && other.Directory == id.Directory:

@@ -191,6 +191,10 @@ func (l *link) end(ctx *actors.Context, err error) {
 		return
 	}
 	l.tell(ctx, Changed{Node: l.node, End: why.End, Why: why.Reason})
+	if l.node == protocol.NoNode && why.End == EndedCluster && l.Self.ofRestore() {
+		ctx.StopSelf() // it may be the original, which would log every attempt
+		return
+	}
 	if l.node != protocol.NoNode && why.End != EndedStopping {
 		ctx.Send(l.hub, linkFailed{l.node, l.address})
 	}
