@@ -194,8 +194,15 @@ func resolve(img *image.Image, v config.Values, t *image.Topic) protocol.LogConf
 	case controller.SettingsOf(img, t).TieredByRestore():
 		// As on the original, the settings of tiered storage have no effect.
 		c.Remote = protocol.RemoteConfig{Enabled: true, LocalTime: -1, LocalBytes: -1}
-		if c.Compact { // only remote compaction removes tombstones
+		if c.Compact && !config.IsStateTopic(t.Name, v.Static) { // only remote compaction removes tombstones
 			c.Remote.LocalTime = max(c.DeleteRetention, time.Second)
+		}
+	case config.IsStateTopic(t.Name, v.Static): // an earlier release has tiered it by default
+		if _, own := config.Find(t.Config, "local.retention.ms"); !own {
+			c.Remote.LocalTime = -1
+		}
+		if _, own := config.Find(t.Config, "local.retention.bytes"); !own {
+			c.Remote.LocalBytes = -1
 		}
 	}
 	c.Remote.Generation = t.RemoteGeneration

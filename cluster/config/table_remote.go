@@ -14,7 +14,7 @@ var brokerRemoteKeys = []Key{
 		Doc: "Object store that tiered storage has used so far; once every node has it, the cluster moves to " +
 			"remote.storage.url."},
 	{Name: "remote.storage.new.topics", Type: Boolean, Default: "false", Enforced: true,
-		Doc: "Whether new topics, except internal and secret ones, get remote.storage.enable=true unless they set " +
+		Doc: "Whether new topics, except internal, secret and state topics, get remote.storage.enable=true unless they set " +
 			"it, and a non-incremental AlterConfigs that omits that key keeps it; requires remote.storage.url."},
 	{Name: "remote.log.storage.system.enable", Type: Boolean, Default: "false", Enforced: true,
 		Doc: "Not needed, because remote.storage.url alone turns tiered storage on; an explicit false together with " +

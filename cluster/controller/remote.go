@@ -28,7 +28,7 @@ func staysLocal(topic string) bool {
 func (d *decider) withDefaultTiering(topic string, settings []protocol.ConfigEntry) []protocol.ConfigEntry {
 	if _, set := config.Find(settings, config.RemoteEnable); set || staysLocal(topic) ||
 		d.img.Level() < image.LevelTiering || !d.defaults().Bool(config.RemoteNewTopics) ||
-		IsSecret(d.img, d.now.Static, topic) {
+		IsSecret(d.img, d.now.Static, topic) || config.IsStateTopic(topic, d.now.Static) {
 		return settings
 	}
 	return withValue(settings, config.RemoteEnable, "true")
