@@ -20,7 +20,15 @@ func (s *server) root(*http.Request) (answer, error) {
 
 // Starting answers while there is no worker yet. Source: KIP-1017.
 func Starting(w http.ResponseWriter, r *http.Request) {
-	const message = "Worker is still starting up."
+	starting(w, r, "Worker is still starting up.")
+}
+
+// StartingBecause is Starting with the reason for a delay.
+func StartingBecause(why string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) { starting(w, r, "Worker is still starting up: "+why) }
+}
+
+func starting(w http.ResponseWriter, r *http.Request, message string) {
 	if r.URL.Path == "/health" {
 		write(w, answer{status: http.StatusServiceUnavailable, body: Health{"starting", message}})
 		return

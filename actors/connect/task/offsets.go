@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/internal/statetopic"
 	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
@@ -73,7 +74,7 @@ func (o *Offsets) Close() { o.client.Close() }
 func (o *Offsets) prepare(ctx context.Context, worker connect.Config) error {
 	adm, compact := kadm.NewClient(o.client), "compact"
 	partitions, replicas := worker.Int("offset.storage.partitions"), worker.Int("offset.storage.replication.factor")
-	_, err := adm.CreateTopic(ctx, int32(cmp.Or(partitions, 25)), int16(cmp.Or(replicas, 3)), map[string]*string{"cleanup.policy": &compact}, o.topic)
+	err := statetopic.Create(ctx, adm, o.topic, int32(cmp.Or(partitions, 25)), int16(cmp.Or(replicas, 3)))
 	if errors.Is(err, kerr.InvalidReplicationFactor) {
 		return fmt.Errorf("%w; set offset.storage.replication.factor to the number of brokers, or less", err)
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/connect/internal/statetopic"
 )
 
 // replicas is how many copies topics get unless somebody says otherwise, if there are as many brokers.
@@ -42,7 +44,7 @@ func prepare(ctx context.Context, c *Config) error {
 // ensure makes a compacted topic, or looks at the one that is there. What has to stay ordered is in one partition.
 func ensure(ctx context.Context, adm *kadm.Client, topic string, ordered bool, partitions, factor int64) error {
 	policy := "compact"
-	_, err := adm.CreateTopic(ctx, int32(partitions), int16(factor), map[string]*string{"cleanup.policy": &policy}, topic)
+	err := statetopic.Create(ctx, adm, topic, int32(partitions), int16(factor))
 	if err == nil {
 		return nil
 	}

@@ -125,7 +125,7 @@ func (in *inside) run(ctx context.Context, bound []string, levels *rest.Levels, 
 	if err != nil {
 		return err
 	}
-	return work(client, ctx, settings, levels, log, insideStop, in.health.Started)
+	return work(client, ctx, settings, levels, log, insideStop, &in.health)
 }
 
 // insideAdvice says what to do about a worker that does not run by the settings of a broker, where a command would name its flags.

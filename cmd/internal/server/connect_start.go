@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/httpserver"
@@ -133,12 +134,12 @@ func runWorker(a *shell.App, ctx context.Context, file string, o *connectOptions
 		return err
 	}
 	levels := &rest.Levels{}
-	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), StopTimeout, func(worker.Herder) {})
+	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), StopTimeout, &workerhealth.Watcher{})
 }
 
 // work runs a worker with the brokers of this client until ctx ends, and then gives it so long to stop.
 func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest.Levels, log *slog.Logger,
-	stopping time.Duration, started func(worker.Herder)) error {
+	stopping time.Duration, health *workerhealth.Watcher) error {
 	seeds, client, err := awaitBrokers(a, ctx, log)
 	if err != nil {
 		return err
@@ -150,17 +151,22 @@ func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest
 	}
 	defer door.server.Close()
 	began := time.Now()
+	why := checkTieredState(ctx, config, client, log)
+	health.Awaits(why)
+	if why != "" {
+		door.handler.Set(rest.StartingBecause(why))
+	}
 	w, err := worker.Start(ctx, worker.Config{
 		Settings: config, Plugins: Plugins(a), URL: door.url, Client: client, Login: a.Login, Version: ConnectVersion, Commit: shell.Commit, Log: log,
 	})
 	if err != nil {
-		return &problem.Error{What: "cannot start the worker", Why: err.Error(), Cause: err}
+		return &problem.Error{What: "cannot start the worker", Why: err.Error(), Next: why, Cause: err}
 	}
 	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Failures: &kafka.LoginFailures{}, Client: door.others, Log: log}
 	if door.protected {
 		interfaces.Admit = wire.SameMachine
 	}
-	started(w)
+	health.Started(w)
 	door.handler.Set(rest.New(interfaces))
 	log.Info("ready", "ms", time.Since(began).Milliseconds(), "version", shell.Version, "rest", door.url, "group", w.Settings["group.id"], "connectors", len(w.Connectors()))
 	select {

@@ -32,6 +32,14 @@ type Watcher struct {
 	herder     worker.Herder // nil while the worker does not run
 	failed     bool
 	firstCheck time.Time
+	awaits     string
+}
+
+// Awaits notes what can keep the worker from starting. Empty is nothing.
+func (w *Watcher) Awaits(why string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.awaits = why
 }
 
 // Started notes that the worker runs.
@@ -56,6 +64,8 @@ func (w *Watcher) state(now time.Time) (_ worker.Herder, fault string) {
 		w.firstCheck = now
 	}
 	switch {
+	case w.herder == nil && w.awaits != "" && (w.failed || now.Sub(w.firstCheck) > retryingMax):
+		return nil, "is not running: " + w.awaits
 	case w.failed:
 		return nil, "has failed"
 	case w.herder == nil && now.Sub(w.firstCheck) > startMax:
