@@ -23,13 +23,15 @@ type Borrowed struct {
 	// Imported says that the partition has its records, and Copied that it no longer needs the backup.
 	Imported, Copied bool
 	Bytes            int64
+	// Start is the first offset that the partition still has.
+	Start int64
 }
 
 // Borrowed returns that of a partition, as far as this node has read the catalog.
 func (r *RemoteStorage) Borrowed(tp protocol.TopicPartition) (b Borrowed) {
 	if h := r.catalog.State().Catalog.Head(tp); h != nil && h.Restored.ID != "" {
 		bytes, borrows := h.BorrowedBytes()
-		return Borrowed{Imported: true, Copied: !borrows, Bytes: bytes}
+		return Borrowed{Imported: true, Copied: !borrows, Bytes: bytes, Start: h.Start}
 	}
 	return b
 }

@@ -184,7 +184,7 @@ func (h *Head) CompactionEnd(c *protocol.LogConfig, now int64) (end int64, due b
 	var bytes, dirty int64
 	for _, e := range h.Extents {
 		young := c.MinCompactionLag > 0 && e.Dirty > 0 && e.MaxTimestamp > now-c.MinCompactionLag.Milliseconds()
-		if young || e.Shared || e.IsLost() {
+		if young || e.Shared || e.IsLost() || e.IsBorrowed() && h.Restored.NoCopy {
 			break
 		}
 		end, bytes, dirty = e.End, bytes+e.Bytes, dirty+e.Dirty

@@ -111,6 +111,12 @@ type Restored struct {
 	// retention of the records below End, which would otherwise expire on arrival.
 	End    int64 `json:"end"`
 	Paused int64 `json:"paused"`
+	// URL and Series name the backup, for tools that have no metadata. They are empty below feature level 5.
+	URL    string `json:"url,omitempty"`
+	Series string `json:"series,omitempty"`
+	// Branch and NoCopy are those of protocol.Restore.
+	Branch bool `json:"branch,omitempty"`
+	NoCopy bool `json:"no_copy,omitempty"`
 }
 
 // Import gives a restored partition its head. It changes none that has records.

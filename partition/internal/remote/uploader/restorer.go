@@ -118,7 +118,7 @@ func (r *restorer) plan(c *tiering.Catalog) []job {
 	var before, after []job
 	skipped := map[protocol.TopicPartition]int64{}
 	r.eachLed(c, func(l led) {
-		if l.head == nil || l.head.Restored.ID == "" {
+		if l.head == nil || l.head.Restored.ID == "" || l.head.Restored.NoCopy {
 			return
 		}
 		extents := l.head.NextCopy(r.skipped[l.Partition], copyChunks)
