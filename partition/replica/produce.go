@@ -137,7 +137,8 @@ func (m *Machine) assign(p *protocol.Produce, b record.Batch, out *Out) (base in
 	a := appending{msg: p, base: m.end(out), appendTime: -1}
 	b.SetBaseOffset(a.base)
 	b.SetLeaderEpoch(int32(m.leader.Epoch()))
-	if m.config.LogAppendTime && !b.IsControl() {
+	restored := p.Internal && b.IsLogAppendTime()
+	if m.config.LogAppendTime && !b.IsControl() && !restored {
 		a.appendTime = out.time
 		b.SetLogAppendTime(a.appendTime)
 	}
