@@ -178,8 +178,8 @@ func TestConnectsStateReturnsAndItsCredentialsAreEncrypted(t *testing.T) {
 		t.Errorf("%s has the password", path)
 	}
 	r := w.restored(point, troupetest.Set("remote.storage.new.topics", "true"))
-	r.expect("connect-configs", "b=hunter2", "a=new")
-	r.expect("connect-offsets", "file=2", "gone=")
+	r.expect("connect-configs", "a=old", "b=hunter2", "a=new")
+	r.expect("connect-offsets", "file=1", "gone=1", "file=2", "gone=")
 	if r.setting("connect-configs", "remote.storage.enable") != "false" {
 		t.Error("the restored credentials are tiered")
 	}

@@ -9,5 +9,8 @@
 //	copying  the leaders replace the borrowed objects with copies, while a pin keeps the restore point
 //	done     the pin is gone, and so may the backup be
 //
+// A branch is a restored cluster whose original still runs. Its connectors and shared tables start paused. It may have
+// only some topics, and may stay in the phase copying without copying anything.
+//
 // Transactional IDs and group members are not restored. Their clients initialize and join again.
 package restore

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
@@ -83,6 +84,13 @@ func (j *job) importHeads(targets []target, done func(error)) {
 			done(nil)
 			return
 		}
+		if j.Images.Load().Level() >= image.LevelBranches {
+			for i := range logs {
+				r := &logs[i].Head.Restored
+				r.URL, r.Series = j.URL, j.Series
+				r.Branch, r.NoCopy = j.Branch, j.NoCopy
+			}
+		}
 		resume := j.loop.Resume
 		j.Remote.Import(logs, func(err error) { resume(func() { done(err) }) })
 	})
@@ -96,32 +104,43 @@ func (j *job) writeLocal(targets []target, done func(error)) {
 			return
 		}
 		backup.Each(len(t.partitions), logsAtOnce, func(n int, next func(error)) {
-			j.source.read(t.partitions[n], j.source.compacted(t.Topic), func(records []record.Record, err error) {
+			p := t.partitions[n]
+			compact := j.source.compacted(t.Topic) && (!t.keepsOffsets || p.Bytes > smallBytes)
+			j.source.read(p, compact, func(records []record.Record, err error) {
 				if err != nil {
 					next(err)
 					return
 				}
-				j.produce(t, int32(n), records, 0, next)
+				j.produce(t, int32(n), j.newRewrite(t, p, records), next)
 			})
 		}, next)
 	}, done)
 }
 
-// produce writes the records from a sequence number on. The restore's producer ID makes a repetition a duplicate.
-func (j *job) produce(t target, number int32, records []record.Record, sequence int, done func(error)) {
-	if sequence == len(records) {
+func (j *job) newRewrite(t target, p backup.Partition, records []record.Record) *rewrite {
+	w := &rewrite{producer: int64(j.ProducerID)}
+	w.appendTime = j.Images.Load().Level() >= image.LevelBranches &&
+		j.source.setting(t.Topic, "message.timestamp.type") == "LogAppendTime"
+	if t.keepsOffsets {
+		w.records = records
+		w.end = p.End
+	} else {
+		w.add(records)
+	}
+	if names := connectorsIn(records); j.Branch && len(names) > 0 {
+		w.add(pauseRecords(names, j.Started))
+		j.warnings = append(j.warnings, pausedConnectors(t.as, names))
+	}
+	return w
+}
+
+// produce writes the remaining records.
+func (j *job) produce(t target, number int32, w *rewrite, done func(error)) {
+	if len(w.records) == 0 {
 		done(nil)
 		return
 	}
-	b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: int64(j.ProducerID),
-		BaseSequence: int32(sequence)})
-	for _, r := range records[sequence:] {
-		b.Append(r.Timestamp, r.Key, r.Value, r.Headers)
-		if b.Size() >= batchBytes {
-			break
-		}
-	}
-	batch, err := b.Build()
+	batch, err := w.nextBatch()
 	if err != nil {
 		done(permanent{err})
 		return
@@ -137,7 +156,7 @@ func (j *job) produce(t target, number int32, records []record.Record, sequence 
 		case reply.Failed() && reply.Code != protocol.DuplicateSequence:
 			done(errorOf(who, reply.Fault))
 		default:
-			j.produce(t, number, records, sequence+b.Len(), done)
+			j.produce(t, number, w, done)
 		}
 	})
 }

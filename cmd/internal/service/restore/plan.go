@@ -31,6 +31,9 @@ type Request struct {
 	// As and Groups are those of a backup.TopicRequest, if the Selector has a topic.
 	As     string
 	Groups bool
+	// Selection and NoCopy are those of protocol.Restore, if it has none.
+	Selection []string
+	NoCopy    bool
 	// Secret is backup.Config.Secret of the cluster that gets the topic. If it is nil, Values decide.
 	Secret func(topic string) bool
 	// Values are the settings of the brokers that will have the restored data.
@@ -50,7 +53,11 @@ type Request struct {
 type Planned struct {
 	backup.Plan
 	Restore protocol.Restore
-	source  *Source
+	// LocalBytes is the size of the topics that are written again, and TieredBytes that of the others.
+	LocalBytes, TieredBytes int64
+
+	source *Source
+	paused []string // the warnings of a branch
 }
 
 // planner is one run of Plan.
@@ -72,11 +79,14 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 			then(nil, err)
 			return
 		}
+		s.static = req.Values.Static
 		p := &planner{Request: req, Planned: &Planned{source: s}}
 		p.Plan = backup.Plan{Restore: req.ID, URL: req.URL, Series: s.Series, Cluster: s.Cluster, Point: s.Ref}
 		p.Restore = protocol.Restore{
 			ID: req.ID, URL: req.URL, Series: s.Series, Point: s.Ref.Point, PointTime: s.Time,
-			Started: req.Now.UnixMilli(),
+			Started: req.Now.UnixMilli(), Selection: req.Selection, NoCopy: req.NoCopy,
+			// It has more topics written again, which is impossible with damage.
+			KeepsOffsets: req.Topic == "" && !req.AllowDamage,
 		}
 		backup.Steps(func(err error) {
 			s.UnlessExpired(err, func(err error) {
@@ -85,7 +95,7 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 				}
 				then(p.Planned, err)
 			})
-		}, p.compare, p.verify, p.readGroups, p.readLocal, p.pin)
+		}, p.compare, p.checkSelection, p.verify, p.readGroups, p.readLocal, p.pin)
 	})
 }
 
@@ -174,11 +184,16 @@ func (p *planner) choose(latest *Source) error {
 	for _, t := range p.topics {
 		planned := backup.PlannedTopic{
 			Name: t.as, Source: t.Name, Partitions: len(t.partitions), ReplicationFactor: int(t.ReplicationFactor),
-			Local: t.local(),
+			Local: t.renumbered(),
 		}
 		for _, part := range t.partitions {
 			planned.Offsets = planned.Offsets + part.End - part.Start
 			planned.Bytes += part.Bytes
+		}
+		if t.local() {
+			p.LocalBytes += planned.Bytes
+		} else {
+			p.TieredBytes += planned.Bytes
 		}
 		p.warnOfChanges(t)
 		p.Topics = append(p.Topics, planned)
@@ -195,8 +210,8 @@ func (p *planner) warnOfChanges(t selection) {
 	if source, _ := config.Find(settings, record.MirrorSource); source != "" && t.local() {
 		p.warn("topic %s is no longer a mirror, because its offsets change", t.Name)
 	}
-	if t.rewritten && !encrypted(t.partitions) {
-		p.warn("topic %s is secret, so its records get new offsets; the restore point has them in clear", t.as)
+	if (t.secret || p.Secret(t.as)) && !encrypted(t.partitions) {
+		p.warn("topic %s is secret, so its records are written again; the restore point has them in clear", t.as)
 	}
 	switch {
 	case p.Topic == "" || !config.IsIceberg(settings):
@@ -229,10 +244,7 @@ func (p *planner) describeCluster() {
 	if n := p.source.Settings.NodeSettings; n > 0 {
 		p.warn("%d dynamic settings of single brokers are not restored", n)
 	}
-	if slices.ContainsFunc(p.topics, func(t selection) bool { return t.partitions[0].Kind == backup.Secret }) {
-		p.warn("if the original ran Connect, workers of the new cluster will run its connectors, " +
-			"and write to the same systems")
-	}
+	p.findTables()
 }
 
 func (p *planner) describeNewer(latest *Source) {
@@ -330,12 +342,19 @@ func (p *planner) readLocal(done func(error)) {
 	}
 	backup.Each(len(logs), logsAtOnce, func(i int, next func(error)) {
 		count := 0
-		p.source.Records(logs[i], func(record.Record) error {
+		var ofConnectors []record.Record
+		p.source.Records(logs[i], func(r record.Record) error {
 			count++
+			if bytes.HasPrefix(r.Key, []byte(connectorKey)) || bytes.HasPrefix(r.Key, []byte(targetKey)) {
+				ofConnectors = append(ofConnectors, clone(r))
+			}
 			return nil
 		}, func(err error) {
 			if logs[i].Name == protocol.SchemasTopic {
 				p.Schemas += count
+			}
+			if names := connectorsIn(ofConnectors); len(names) > 0 {
+				p.paused = append(p.paused, pausedConnectors(logs[i].Name, names))
 			}
 			next(err)
 		})

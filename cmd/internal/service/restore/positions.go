@@ -91,7 +91,7 @@ type target struct {
 func positionsIn(groups []Group, targets []target) (out []Group) {
 	byName, byID := map[string]target{}, map[protocol.TopicID]target{}
 	for _, t := range targets {
-		if !t.local() { // whose offsets change
+		if !t.renumbered() {
 			byName[t.Name] = t
 			byID[t.selection.id()] = t
 		}

@@ -67,6 +67,8 @@ type job struct {
 	source *Source // nil unless it is needed
 	// warnings are not in the metadata yet.
 	warnings []string
+	// lost is what the last checkBackup has found, or nil.
+	lost error
 
 	state      jobState
 	backoff    time.Duration // Invariant: backoff <= retryMax, and 0 after a successful step.
@@ -75,6 +77,7 @@ type job struct {
 	pinAt      time.Duration // the next renewal of the pin
 	progressAt time.Duration // the next log line about the copy
 	readAt     time.Duration // the next read of the catalog
+	checkAt    time.Duration // the next checkBackup
 }
 
 // Receive implements actors.Actor.
@@ -104,6 +107,7 @@ func (r *restorer) Failed(_ *actors.Context, cause error) {
 func (r *restorer) look() {
 	img, now, jobs := r.Images.Load(), r.ctx.Mono(), map[string]*job{}
 	live := img.LiveNodes()
+	pause := readEvery
 	works := r.Joined() && len(live) > 0 && live[0].ID == r.Node
 	for _, state := range img.Restores() {
 		if !running(state) {
@@ -117,7 +121,11 @@ func (r *restorer) look() {
 		if j.state == working {
 			continue
 		}
-		if now >= j.readAt || j.Phase != state.Phase {
+		settled := state.NoCopy && state.Phase == protocol.RestoreCopying && r.imported(img, state)
+		if !settled {
+			pause = lookEvery
+		}
+		if now >= j.readAt && !settled || j.Phase != state.Phase {
 			j.readAt = now + readEvery
 			r.Remote.Refresh()
 		}
@@ -133,7 +141,7 @@ func (r *restorer) look() {
 	r.jobs = jobs
 	if len(jobs) > 0 && !r.looking {
 		r.looking = true
-		r.ctx.After(lookEvery, look{})
+		r.ctx.After(pause, look{})
 	}
 }
 
@@ -201,7 +209,7 @@ func (j *job) pin(done func(error)) {
 func (j *job) step(done func(error)) {
 	switch j.Phase {
 	case protocol.RestorePending:
-		backup.Steps(done, j.open, func(done func(error)) { j.command(j.source.command(j.Restore, j.Secret), done) })
+		backup.Steps(done, j.open, j.createTopics)
 	case protocol.RestoreLoading:
 		j.load(done)
 	default:
@@ -210,12 +218,23 @@ func (j *job) step(done func(error)) {
 	}
 }
 
+func (j *job) createTopics(done func(error)) {
+	c := j.source.command(j.Restore, j.Secret)
+	if j.Branch && sharesTables(j.source.static) {
+		pauseTables(c)
+	}
+	j.command(c, done)
+}
+
 func (j *job) open(done func(error)) {
 	if j.source != nil {
 		done(nil)
 		return
 	}
 	Open(j.reader, backup.Selector{Series: j.Series, Point: j.Point, Pinned: true}, func(s *Source, err error) {
+		if err == nil {
+			s.static = j.Settings.Values().Static
+		}
 		j.source = s
 		done(err)
 	})
@@ -223,6 +242,10 @@ func (j *job) open(done func(error)) {
 
 func (j *job) awaitCopy(done func(error)) {
 	b := j.borrowed(j.Images.Load(), j.Restore)
+	if !b.Copied && j.NoCopy {
+		j.checkBackup(done)
+		return
+	}
 	if !b.Copied {
 		if now := j.ctx.Mono(); now >= j.progressAt {
 			j.progressAt = now + progressEvery

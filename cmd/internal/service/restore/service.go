@@ -82,6 +82,7 @@ func (s *Service) Progress() (all []backup.Progress) {
 		p := backup.Progress{
 			ID: r.ID, Topic: r.Name, URL: r.URL, Series: r.Series, Point: backup.Ref{Point: r.Point, Time: r.PointTime},
 			Started: r.Started, Phase: r.Phase.String(), Independent: !running(r), Warnings: r.Warnings,
+			NoCopy: r.NoCopy,
 		}
 		if running(r) {
 			p.RemainingBytes = s.borrowed(img, r).Bytes

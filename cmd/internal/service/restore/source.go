@@ -20,6 +20,8 @@ type Source struct {
 	Metadata []image.Record
 
 	reader *backup.Reader
+	// static are the settings of the restoring node.
+	static []protocol.ConfigEntry
 }
 
 // Open loads a restore point, and checks that it has every partition of its topics.
@@ -53,6 +55,8 @@ type selection struct {
 	secret bool
 	// rewritten says that the records stay out of tiered storage, whatever their kind in the backup.
 	rewritten bool
+	// keepsOffsets says that the records keep their offsets even if they are written again.
+	keepsOffsets bool
 }
 
 func (t selection) id() protocol.TopicID { return t.partitions[0].Topic }
@@ -63,18 +67,22 @@ func (t selection) local() bool {
 		slices.ContainsFunc(t.partitions, func(p backup.Partition) bool { return p.Kind != backup.Data })
 }
 
+// renumbered reports whether its records get new offsets.
+func (t selection) renumbered() bool { return t.local() && !t.keepsOffsets }
+
 // selected returns the topics of a restore. The brokers create their internal ones themselves.
 func (s *Source) selected(r *protocol.Restore, secret func(topic string) bool) (out []selection) {
 	for _, t := range s.Settings.Topics {
 		one := selection{Topic: t, as: t.Name, partitions: s.Partitions(t.Name)}
-		if protocol.IsInternal(t.Name) || !r.OfCluster() && one.id() != r.Source {
+		if protocol.IsInternal(t.Name) || !r.OfCluster() && one.id() != r.Source || !selects(r.Selection, t.Name) {
 			continue
 		}
 		if !r.OfCluster() {
 			one.as = r.Name
 		}
 		one.secret = secret(t.Name) || encrypted(one.partitions)
-		one.rewritten = one.secret || secret(one.as)
+		one.keepsOffsets = r.KeepsOffsets && s.canKeepOffsets(one)
+		one.rewritten = one.secret || secret(one.as) || one.keepsOffsets && s.holdsState(one)
 		out = append(out, one)
 	}
 	return out
@@ -114,12 +122,17 @@ func (s *Source) command(r *protocol.Restore, secret func(topic string) bool) *p
 	return c
 }
 
-func (s *Source) compacted(t Topic) bool {
-	policy, own := config.Find(entriesOf(t.Config), "cleanup.policy")
+// setting returns the value that a topic had, which may be a default.
+func (s *Source) setting(t Topic, key string) string {
+	value, own := config.Find(entriesOf(t.Config), key)
 	if !own {
-		policy, _ = config.Find(entriesOf(s.Settings.Defaults), "cleanup.policy")
+		value, _ = config.Find(entriesOf(s.Settings.Defaults), key)
 	}
-	return slices.Contains(config.SplitList(policy), "compact")
+	return value
+}
+
+func (s *Source) compacted(t Topic) bool {
+	return slices.Contains(config.SplitList(s.setting(t, "cleanup.policy")), "compact")
 }
 
 // read returns the committed records of a partition. With compact, it is only the last one of each key.
