@@ -23,6 +23,10 @@ func PlanTable(p *backup.Plan) [][]string {
 			display.Count(p.ACLs, "ACL"), display.Count(p.Quotas, "quota"), display.Count(p.Schemas, "registry record"),
 		}, ", ")})
 	}
+	for _, s := range p.Space {
+		out = append(out, []string{"Space", fmt.Sprintf("%s needed, %s free in %s",
+			display.Bytes(s.Needed), display.Bytes(s.Free), s.Directory)})
+	}
 	out = append(out, nil, []string{"TOPIC", "PARTITIONS", "REPLICAS", "OFFSETS", "SIZE", ""})
 	for _, t := range p.Topics {
 		var notes []string

@@ -118,7 +118,7 @@ func (f *freshPoint) observe(r admin.BackupReport) {
 // awaited says what --wait still waits for, or returns nil.
 func (f *freshPoint) awaited(r admin.BackupReport) error {
 	for _, p := range r.Restores {
-		if !p.Independent {
+		if !p.Independent && !p.NoCopy {
 			return stillCopying(p)
 		}
 	}
@@ -197,6 +197,8 @@ func progressRows(p backup.Progress) [][]string {
 	independent := "no: keep the backup"
 	if p.Independent {
 		independent = "yes"
+	} else if p.NoCopy {
+		independent = "no: with --no-copy, the records stay in the backup"
 	}
 	out := [][]string{
 		{"restore", p.ID}, {"of", admin.RestoreName(p)},

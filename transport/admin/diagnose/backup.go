@@ -38,6 +38,8 @@ func (h *Report) noteBackup(r admin.BackupReport) {
 	for _, p := range r.Restores {
 		if name := admin.RestoreName(p); p.Problem != "" {
 			h.report(restoreHeldUp(p, "the restore of "+name+" is held up: "+p.Problem))
+		} else if !p.Independent && p.NoCopy {
+			h.pass("restore", fmt.Sprintf("the branch reads %s from the backup", display.Bytes(p.RemainingBytes)))
 		} else if !p.Independent {
 			h.pass("restore", fmt.Sprintf("the restore of %s is %s; %s are still only in the backup",
 				name, p.Phase, display.Bytes(p.RemainingBytes)))
