@@ -39,18 +39,21 @@ const restoreHelp = `Start a new cluster from a restore point (by default the la
 any addresses. It serves at once, reads old records from the backup, and copies them to its own
 remote.storage.url in the background; 'troupe backup status' says when it no longer needs the backup.
 
-The original may keep running. The restore only adds a pin to its backup, which keeps the point.
+The original may keep running: the new nodes never join it, and a pin in its backup keeps the point.
+The new cluster is then a branch, whose connectors, mirrors and shared tables start paused. Without
+--branch, a restore that has any of these first checks whether the original still writes restore
+points, which takes up to 130 seconds after the latest one.
 
 It needs the original's backup.encryption.key. A single node without remote.storage.url keeps the
 records in its data directory. After an interruption, run the same command. Once the node has served,
 'troupe start' works too.
 
---dry-run lists what would be restored and what is newer, and writes nothing.`
+--dry-run lists what would be restored and what is newer, checks the free space, and writes nothing.`
 
 // restoring is the part of a start that troupe restore adds. Its methods accept nil.
 type restoring struct {
 	savedRestore
-	allowDamage, resetAdmin bool
+	allowDamage, allowLowSpace, resetAdmin bool
 }
 
 // savedRestore is restoreFile, from which an interrupted restore continues with the same point. It has only the URL
@@ -65,6 +68,11 @@ type savedRestore struct {
 	Started   int64            `json:"started"`
 	// Served says that the node has been ready. Until then, troupe start could bootstrap an empty cluster.
 	Served bool `json:"served"`
+
+	Requested branchFlags `json:"requested,omitzero"`
+	// Branch and KeepsOffsets are those of protocol.Restore.
+	Branch       bool `json:"branch,omitempty"`
+	KeepsOffsets bool `json:"keeps_offsets,omitempty"`
 }
 
 // Restore is troupe restore.
@@ -79,16 +87,19 @@ func Restore(a *shell.App) *cobra.Command {
 	}
 	applyFlags := o.flags(cmd)
 	r.Flags.Register(cmd)
+	r.Requested.register(cmd)
 	f := cmd.Flags()
 	dry := f.Bool("dry-run", false, "show what would be restored, and exit")
 	f.BoolVar(&r.allowDamage, "allow-damage", false,
 		"restore although objects are missing; reading their offsets fails")
+	f.BoolVar(&r.allowLowSpace, "allow-low-space", false, "restore although the records do not fit on the disk")
 	f.BoolVar(&r.resetAdmin, "reset-admin", false,
 		"with --secure: give the restored user admin the password in secure/")
 	return shell.PrintsTable(a, cmd, backupcmd.PlanTable, func(ctx context.Context, args []string) (*backup.Plan,
 		error) {
 		applyFlags()
 		sel, err := r.Flags.Selector(cmd, a.Now())
+		err = cmp.Or(err, r.Requested.resolve(cmd))
 		switch {
 		case err != nil:
 			return nil, err
@@ -103,8 +114,11 @@ func Restore(a *shell.App) *cobra.Command {
 		}
 		req := restore.Request{Selector: sel, URL: args[0], Values: settings.Values(), AllowDamage: r.allowDamage}
 		req.Now = a.Now()
+		req.Selection = r.Requested.Topics
+		req.NoCopy = r.Requested.NoCopy
+		r.URL = req.URL
 		if *dry {
-			p, err := backupcmd.Plan(ctx, settings, req)
+			p, err := r.plan(ctx, a, settings, req)
 			if p == nil {
 				return nil, err
 			}
@@ -130,6 +144,20 @@ func StoreSettings(file string, flags []string) (*config.Broker, error) {
 	return settings, err
 }
 
+// plan may return a plan together with the reason to refuse it.
+func (r *restoring) plan(
+	ctx context.Context, a *shell.App, settings *config.Broker, req restore.Request,
+) (*restore.Planned, error) {
+	p, err := backupcmd.Plan(ctx, settings, req)
+	if err != nil {
+		return p, err
+	}
+	if err := r.checkSpace(settings, p, freeSpace); err != nil {
+		return p, err
+	}
+	return p, r.decideBranch(ctx, a, settings, p)
+}
+
 // prepare plans the restore and saves it, or finds the one that the data directory has begun.
 func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.Broker, req restore.Request) error {
 	if !settings.HasRemoteStorage() && settings.Peer.Listener != "" {
@@ -143,11 +171,11 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 	}
 	_, err := os.Stat(settings.MetadataLogDir)
 	created := errors.Is(err, fs.ErrNotExist)
-	r.URL, req.ID = req.URL, restore.NewID(rand.Uint64())
+	req.ID = restore.NewID(rand.Uint64())
 	if err := r.save(settings); err != nil {
 		return startFailure(err, settings)
 	}
-	p, err := backupcmd.Plan(ctx, settings, req)
+	p, err := r.plan(ctx, a, settings, req)
 	if p != nil {
 		for _, d := range p.Damage {
 			a.Say("unreadable: %v", d)
@@ -171,6 +199,8 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 		log.Warn(w)
 	}
 	r.ID, r.Series, r.Point, r.PointTime, r.Started = req.ID, p.Series, p.Point.Point, p.Point.Time, p.Restore.Started
+	r.Branch = p.Branch
+	r.KeepsOffsets = p.Restore.KeepsOffsets
 	if !settings.HasRemoteStorage() {
 		err = os.MkdirAll(filepath.Join(settings.MetadataLogDir, ownStoreDir), 0o700)
 	}
@@ -218,6 +248,10 @@ func (r *restoring) resume(settings *config.Broker, dir, url string) error {
 			Why: fmt.Sprintf("point %d (%s) of series %s in %s",
 				saved.Point, backup.FormatTime(saved.PointTime), saved.Series, saved.URL)}
 	}
+	if r.Requested.contradicts(saved) {
+		return &problem.Error{What: dir + " was restored with another --branch, --topics or --no-copy",
+			Kind: problem.Invalid, Next: "leave these flags out to continue; otherwise " + empty}
+	}
 	r.savedRestore = saved
 	return nil
 }
@@ -249,6 +283,7 @@ func (r *restoring) config() *protocol.Restore {
 	}
 	return &protocol.Restore{
 		ID: r.ID, URL: r.URL, Series: r.Series, Point: r.Point, PointTime: r.PointTime, Started: r.Started,
+		Branch: r.Branch, Selection: r.Requested.Topics, NoCopy: r.Requested.NoCopy, KeepsOffsets: r.KeepsOffsets,
 	}
 }
 

@@ -50,6 +50,7 @@ type startOptions struct {
 	restoring    *restoring // nil unless the command is troupe restore
 
 	deployment container.Deployment // of the last read
+	backupsOff bool                 // see savedRestore.sharesBackup
 }
 
 func Start(a *shell.App) *cobra.Command {
@@ -127,8 +128,8 @@ func (o *startOptions) settings() (settings *config.Broker, safe *Secured, err e
 	if settings, err = o.readFirst(); err != nil {
 		return nil, nil, err
 	}
-	if store := ownStore(settings); store != nil {
-		o.set = append(o.set, store...)
+	if added := o.restoredSettings(settings); added != nil {
+		o.set = append(o.set, added...)
 		if settings, err = o.readFirst(); err != nil {
 			return nil, nil, err
 		}
@@ -165,6 +166,9 @@ func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
 	}
 	b := newBroker(a, settings)
 	b.deployment, b.secured, b.restoring = o.deployment, safe, o.restoring
+	if o.backupsOff {
+		b.log.Warn(sharedBackup)
+	}
 	b.firstUser = safe != nil && safe.password != "" || len(b.deployment.Users) > 0
 	if e := ReadEnvironment(os.Environ()); len(e.settings)+len(e.others) > 0 {
 		b.log.Info("environment variables", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
