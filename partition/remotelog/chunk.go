@@ -6,9 +6,11 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -46,15 +48,12 @@ func (c Chunk) Aborted(b record.Batch) bool {
 }
 
 // download returns the extents of a page, or fills c.
-func (r *Reader) download(tp protocol.TopicPartition, e tiering.Extent, c *Chunk) (below []tiering.Extent, err error) {
+func (r *Reader) download(l Log, e tiering.Extent, c *Chunk) (below []tiering.Extent, err error) {
 	if e.IsLost() {
 		return nil, errLost
 	}
-	if e.IsBorrowed() {
-		return nil, errBorrowed
-	}
-	data := make([]byte, e.Size)
-	if err := r.store.ReadAt(e.Key(tp), int64(e.Position), data); err != nil {
+	tp, data := l.Partition, make([]byte, e.Size)
+	if err := r.readExtent(l, e, data); err != nil {
 		return nil, err
 	}
 	if e.IsPage() {
@@ -66,6 +65,25 @@ func (r *Reader) download(tp protocol.TopicPartition, e tiering.Extent, c *Chunk
 		return nil, fmt.Errorf("%s: %w", e.Key(tp), err)
 	}
 	return tiering.Before(below, e.End), nil
+}
+
+func (r *Reader) readExtent(l Log, e tiering.Extent, into []byte) error {
+	key, from := e.Key(l.Partition), l.head.Restored
+	if !e.IsBorrowed() {
+		return r.store.ReadAt(key, int64(e.Position), into)
+	}
+	if r.backups == nil || from.URL == "" {
+		return errBorrowed
+	}
+	store, err := r.backups.OpenBackup(from.URL)
+	if err == nil {
+		_, key, _ = strings.Cut(key, "/")
+		err = store.ReadAt(points.Root+from.Series+"/"+key, int64(e.Position), into)
+	}
+	if err != nil {
+		return fmt.Errorf("%w, and reading %s fails: %w", errBorrowed, from.URL, err)
+	}
+	return nil
 }
 
 func verifiedChunk(tp protocol.TopicPartition, e tiering.Extent, data []byte) (none tiering.Chunk, _ error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -29,17 +30,44 @@ const keysListed = 1000
 type Reader struct {
 	store   Store
 	catalog *tiering.Catalog
+	cluster string
+	backups Backups // may be nil
 }
 
-// Open reads the catalog of a store.
+// Open reads the catalog of the cluster that uses a store. After a restore, the error may be ErrSeveralClusters.
 func Open(store Store) (*Reader, error) {
-	r := &Reader{store: store}
+	all, err := Clusters(store)
+	if err != nil {
+		return nil, err
+	}
+	name, err := current(store, all)
+	if err != nil {
+		return nil, err
+	}
+	return OpenCluster(store, name)
+}
+
+// OpenCluster reads the catalog of one of the Clusters.
+func OpenCluster(store Store, name string) (*Reader, error) {
+	r := &Reader{store: storeOf(store, name), cluster: name}
 	return r, r.load()
 }
 
+// Cluster returns the name of the one that is read.
+func (r *Reader) Cluster() string { return r.cluster }
+
+// Backups opens the stores of backups.
+type Backups interface {
+	// OpenBackup is called for each object.
+	OpenBackup(url string) (Store, error)
+}
+
+// UseBackups lets Read return the records that a restore has not copied out of its backup.
+func (r *Reader) UseBackups(b Backups) { r.backups = b }
+
 // load reads the entries from the last snapshot on.
 func (r *Reader) load() error {
-	last, err := r.lastSequence()
+	last, _, err := listCatalog(r.store)
 	if err != nil || r.catalog != nil && r.catalog.Sequence == last {
 		return err
 	}
@@ -63,23 +91,25 @@ func (r *Reader) load() error {
 	return err
 }
 
-func (r *Reader) lastSequence() (int64, error) {
-	last := int64(-1)
+// listCatalog returns the sequence and the time of the last entry.
+func listCatalog(store Store) (last int64, written time.Time, _ error) {
+	last = -1
 	for after := ""; ; {
-		objects, err := r.store.List(tiering.CatalogPrefix, after, keysListed)
+		objects, err := store.List(tiering.CatalogPrefix, after, keysListed)
 		if err != nil {
-			return 0, err
+			return 0, written, err
 		}
 		for _, o := range objects {
 			if sequence, ok := tiering.ParseEntryKey(o.Key); ok {
 				last = sequence
+				written = o.Modified
 			}
 			after = o.Key
 		}
 		if len(objects) < keysListed && last < 0 {
-			return 0, ErrNoCatalog
+			return 0, written, ErrNoCatalog
 		} else if len(objects) < keysListed {
-			return last, nil
+			return last, written, nil
 		}
 	}
 }
@@ -159,7 +189,7 @@ func (r *Reader) walk(l Log, extents []tiering.Extent, next *int64, visit func(C
 			break
 		}
 		c := Chunk{Start: *next, End: min(e.End, l.End)}
-		below, err := r.download(l.Partition, e, &c)
+		below, err := r.download(l, e, &c)
 		if errors.Is(err, fs.ErrNotExist) && !l.SetAside {
 			if err := r.load(); err != nil {
 				return err

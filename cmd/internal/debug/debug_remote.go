@@ -73,7 +73,7 @@ func remoteList(a *shell.App) *cobra.Command {
 		Long:    "List the partitions in an object store, with their offsets and sizes." + remoteHelp,
 		Example: "  troupe debug remote list s3://bucket/prefix", Args: shell.ArgCount(1, -1, "the URL of a store"),
 	}
-	store := addStoreFlags(cmd)
+	store := addClusterFlags(a, cmd)
 	return shell.PrintsTable(a, cmd, remoteTable, func(ctx context.Context, args []string) ([]remoteLog, error) {
 		_, logs, err := store.open(ctx, args[0], args[1:])
 		if err != nil {
@@ -96,7 +96,7 @@ func remoteVerify(a *shell.App) *cobra.Command {
 		Example: "  troupe debug remote verify s3://bucket/prefix orders",
 		Args:    shell.ArgCount(1, -1, "the URL of a store"),
 	}
-	store := addStoreFlags(cmd)
+	store := addClusterFlags(a, cmd)
 	return shell.PrintsTable(a, cmd, remoteTable, func(ctx context.Context, args []string) ([]remoteLog, error) {
 		r, logs, err := store.open(ctx, args[0], args[1:])
 		if err != nil {
@@ -148,7 +148,7 @@ func remoteRead(a *shell.App) *cobra.Command {
 		Example: "  troupe debug remote read s3://bucket/prefix orders > orders.jsonl",
 		Args:    shell.ArgCount(2, 2, "the URL of a store and a topic"),
 	}
-	store, want := addStoreFlags(cmd), remoteSelection{}
+	store, want := addClusterFlags(a, cmd), remoteSelection{}
 	cmd.Flags().Int32SliceVarP(&want.partitions, "partitions", "p", nil, "only these `partitions`")
 	cmd.Flags().Int64Var(&want.offset, "from-offset", 0, "begin at this `offset` in each partition")
 	cmd.Flags().BoolVar(&want.setAside, "set-aside", false, "print the set-aside records instead")

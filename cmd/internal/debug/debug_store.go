@@ -18,6 +18,7 @@ import (
 type remoteStore struct {
 	config objectstore.Config
 	store  *objectstore.Store
+	clusterChoice
 }
 
 func addStoreFlags(cmd *cobra.Command) *remoteStore {
@@ -39,7 +40,7 @@ func (s *remoteStore) open(ctx context.Context, url string, topics []string) (
 		return nil, nil, problem.Usage("", "%v", err)
 	}
 	context.AfterFunc(ctx, s.close)
-	r, err := remotelog.Open(s)
+	r, err := s.openCatalog()
 	if errors.Is(err, remotelog.ErrNoCatalog) {
 		err = &problem.Error{What: err.Error(), Next: "check the URL and its prefix", Kind: problem.NotFound}
 	}
@@ -47,6 +48,7 @@ func (s *remoteStore) open(ctx context.Context, url string, topics []string) (
 		s.close()
 		return nil, nil, err
 	}
+	r.UseBackups(s)
 	logs, err := selectLogs(r.Logs(), topics)
 	if err != nil {
 		s.close()
@@ -70,7 +72,10 @@ func selectLogs(logs []remotelog.Log, topics []string) ([]remotelog.Log, error) 
 	}), nil
 }
 
-func (s *remoteStore) close() { s.store.Close() }
+func (s *remoteStore) close() {
+	s.store.Close()
+	s.closeBackups()
+}
 
 // await returns the result of a call that passes it to done.
 func await[T any](call func(done func(T, error))) (result T, err error) {
