@@ -85,7 +85,7 @@ func auditVerify(a *shell.App) *cobra.Command {
 		if err != nil {
 			return r, distrust(args[0], err)
 		}
-		if head.Number > 0 && head.Number < found.First {
+		if head.Number > 0 && head.Number < found.First && !found.Witnessed {
 			return r, &problem.Error{What: "the given head can no longer be verified", Why: fmt.Sprintf("entry %d was deleted by retention", head.Number), Next: "save the head more often, or raise audit.retention.bytes"}
 		}
 		return trailReport{
@@ -109,22 +109,20 @@ func verifyFiles(dir string, noted audit.Head) (audit.Report, error) {
 
 // verifyTopic reads all that a topic has now.
 func verifyTopic(a *shell.App, ctx context.Context, topic, node string, noted audit.Head) (audit.Report, error) {
-	trail := copiedTrail{&audit.Copy{Name: "the records of node " + node, Noted: noted}}
+	trail := &copiedTrail{name: "the records of node " + node, noted: noted, restored: isRestored(a, ctx)}
 	out := &records.Sink{Print: trail, Keep: func(r *kgo.Record) bool { return string(r.Key) == node }}
 	err := records.ConsumeDirect(a, ctx, &records.ConsumeFlags{}, []string{topic}, admin.OffsetRange{From: admin.Bound{Kind: admin.BoundStart}, AtEnd: true}, out)
-	found, cut := trail.Report()
+	found, cut := trail.report()
+	for _, before := range trail.chains[:max(0, len(trail.chains)-1)] {
+		r, _ := before.Report()
+		a.Say("entries %d to %d are from before a restore of the cluster, and are verified as a separate chain",
+			r.First, r.Last)
+	}
 	if err == nil && found.Last == 0 {
 		err = &problem.Error{What: "no audit trail", Why: topic + " has no record of node " + node, Next: "name the audit.topic of that node", Kind: problem.NotFound}
 	}
 	return found, cmp.Or(err, cut)
 }
-
-// copiedTrail verifies records in the place of printing them.
-type copiedTrail struct{ *audit.Copy }
-
-func (c copiedTrail) Print(r *kgo.Record) error { return c.Add(r.Value) }
-func (copiedTrail) Flush() error                { return nil }
-func (copiedTrail) End() error                  { return nil }
 
 // distrust explains why a trail is not what a broker wrote.
 func distrust(dir string, err error) error {
