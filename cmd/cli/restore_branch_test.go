@@ -1,0 +1,109 @@
+//go:build !noconnect
+
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+)
+
+func TestARestoreBesideItsOriginalPausesConnectors(t *testing.T) {
+	t.Parallel()
+	store, out := t.TempDir(), filepath.Join(t.TempDir(), "out")
+	run := func(command string) (addr, worker string) {
+		addr, worker = testkit.Address(t), "http://"+testkit.Address(t)
+		serveUntil(t, command+nodeFlags("PLAINTEXT", addr, t.TempDir())+" --set connect.enable=true"+
+			" --set group.initial.rebalance.delay.ms=0 --set connect.offset.storage.partitions=1"+
+			" --set connect.listeners="+worker, `"rest":`)
+		return addr, " --worker " + worker
+	}
+	written := func() error {
+		data, _ := os.ReadFile(out)
+		return testkit.Expect(len(data) > 0, "the sink has written nothing")
+	}
+	addr, worker := run("start " + strings.Join(backupFlags(store), " "))
+	expect := expectOnce(t, addr)
+	expect("topic create orders", 0)
+	expect("connect create out connector.class=file-sink topics=orders value.converter=StringConverter file="+out+
+		worker, 0)
+	expect("backup status --wait 1m", 0)
+
+	addr, worker = run("restore file://" + store + restoreKey)
+	expect = expectOnce(t, addr)
+	produceLines(t, addr, "orders", "test\n")
+	expect("backup status --wait 1m", 0, "paused (out)", "troupe connect resume")
+	if written() == nil {
+		t.Fatal("the branch has written to the original's file")
+	}
+	expect("connect resume out"+worker, 0)
+	if err := testkit.Poll(testkit.Timeout, written); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOfflineToolsTellARestoredClusterFromItsOriginal(t *testing.T) {
+	t.Parallel()
+	addr, store := testkit.Address(t), t.TempDir()
+	url, expect := "file://"+store, expectOnce(t, addr)
+	flags := " " + strings.Join(backupFlags(store), " ")
+	stop := serveUntil(t, "start"+flags+nodeFlags("PLAINTEXT", addr, t.TempDir()), `"ready"`)
+	expect("topic create orders -c remote.storage.enable=true", 0)
+	produceLines(t, addr, "orders", "first\n")
+	expect("backup status --wait 1m", 0)
+	stop()
+
+	serveUntil(t, "restore "+url+" --no-copy"+flags+nodeFlags("PLAINTEXT", addr, t.TempDir()), "cluster is restored")()
+	branches, _ := os.ReadDir(filepath.Join(store, "restored"))
+	expect("debug remote verify "+url, 0, "reading original")
+	expect("debug remote read "+url+" orders --restore "+branches[0].Name(), 0, "first")
+
+	// This needs no --series, because the branch has written no backups.
+	serveUntil(t, "restore "+url+flags+nodeFlags("PLAINTEXT", addr, t.TempDir()), "cluster is restored")()
+	expect("debug remote verify "+url, shell.ExitUsage, "several clusters", "--restore")
+}
+
+func TestTheAuditTopicIsVerifiedAcrossARestore(t *testing.T) {
+	t.Parallel()
+	addr, store := testkit.Address(t), t.TempDir()
+	run := func(command string) func() int {
+		return serveUntil(t, command+" "+strings.Join(backupFlags(store), " ")+
+			nodeFlags("PLAINTEXT", addr, t.TempDir())+" --set audit.topic=audit --set audit.dir="+t.TempDir(),
+			`"ready"`)
+	}
+	const verify = "audit verify audit --node 1"
+	expect := expectOnce(t, addr)
+	verified := func(text string) {
+		if err := testkit.Poll(testkit.Timeout, func() error {
+			out, errs, code := execute(t, addr, verify)
+			return testkit.Expect(code == 0 && strings.Contains(errs, text), "%s%s", out, errs)
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stop := run("start")
+	verified("")
+	expect("backup status --wait 1m", 0)
+	stop()
+	run("restore file://" + store)
+	verified("before a restore")
+	expect(verify+" --head 1:"+strings.Repeat("0", 64), shell.ExitUnhealthy)
+}
+
+func TestAWorkerKeepsATieredTopicOfItsOwnLocal(t *testing.T) {
+	t.Parallel()
+	addr := testkit.Address(t)
+	start := "start --set remote.storage.new.topics=true --set remote.storage.url=file://" + t.TempDir() +
+		" --set group.initial.rebalance.delay.ms=0" + nodeFlags("PLAINTEXT", addr, t.TempDir())
+	expect, stop := expectOnce(t, addr), serveUntil(t, start, `"ready"`)
+	expect("topic create old -c cleanup.policy=compact", 0)
+	stop()
+	serveUntil(t, start+" --set connect.enable=true --set connect.offset.storage.topic=old"+
+		" --set connect.status.storage.topic=new --set connect.listeners=http://"+testkit.Address(t), `"rest":`)
+	expect("topic describe old", 0, "local.retention.ms -1")
+	expect("topic describe new", 0, "remote.storage.enable false")
+}
