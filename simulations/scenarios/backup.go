@@ -53,6 +53,8 @@ type backupRun struct {
 	points  []*restorePoint // of all series, in the order of their entries
 	copies  []*restoredTopic
 	restore *protocol.Restore // of the cluster; nil before it
+	// delivered, if set, sees every message to an actor.
+	delivered func(n *node, msg any)
 }
 
 // Backup checks every restore point of a run against what the clients did.
@@ -145,6 +147,9 @@ func (b *backupRun) setUp() {
 		deliver := c.OnDeliver
 		c.Restore, c.OnDeliver = b.restore, func(to actors.PID, msg any) {
 			deliver(to, msg)
+			if b.delivered != nil {
+				b.delivered(n, msg)
+			}
 			if m, ok := msg.(*protocol.BackupStep); ok && to.ID() == agentActor {
 				b.holdAgent(n, m)
 			}

@@ -195,10 +195,7 @@ func (b *backupRun) restoreOntoEmptyDisks() {
 	p := b.series.unexpired[b.draw.IntN(len(b.series.unexpired))]
 	b.world.Trace.Printf("the cluster is restored from %v", p)
 	b.count("clusters restored")
-	b.restore = &protocol.Restore{
-		ID: fmt.Sprintf("%016x", b.draw.Uint64()), URL: "file:///simulated", Series: p.series, Point: p.Point,
-		PointTime: p.Time, Started: sim.Epoch.Add(b.world.Now()).UnixMilli(),
-	}
+	b.restore = b.restoreOf(p)
 	for _, t := range b.modelled {
 		if id := t.logs[0].key; p.logs[id] != nil {
 			b.noteCopy(t.name, id.Topic, t, p, true)
@@ -212,6 +209,13 @@ func (b *backupRun) restoreOntoEmptyDisks() {
 	for range b.draw.IntN(3) {
 		n := b.nodes[b.draw.IntN(2)*b.draw.IntN(len(b.nodes))]
 		b.crashInPhase(n, protocol.RestorePhase(b.draw.IntN(int(protocol.RestoreDone))), b.world.Now()+b.plan.Span/2)
+	}
+}
+
+func (b *backupRun) restoreOf(p *restorePoint) *protocol.Restore {
+	return &protocol.Restore{
+		ID: fmt.Sprintf("%016x", b.draw.Uint64()), URL: "file:///simulated", Series: p.series, Point: p.Point,
+		PointTime: p.Time, Started: sim.Epoch.Add(b.world.Now()).UnixMilli(), KeepsOffsets: true,
 	}
 }
 

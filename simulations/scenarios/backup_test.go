@@ -12,6 +12,8 @@ func TestBackup(t *testing.T) { each(t, "backup", 16) }
 
 func TestBackupRestore(t *testing.T) { each(t, "backup-restore", 8) }
 
+func TestBackupBranch(t *testing.T) { each(t, "backup-branch", 4) }
+
 // TestAPointThatExpiresWhileItIsOpenedIsNotDamaged stops one reader after each step, until the point has been deleted.
 func TestAPointThatExpiresWhileItIsOpenedIsNotDamaged(t *testing.T) {
 	const readers = 40

@@ -37,7 +37,10 @@ type node struct {
 }
 
 func newNode(r *run, id protocol.NodeID) *node {
-	name := fmt.Sprint("node-", id)
+	return newNamedNode(r, id, fmt.Sprint("node-", id))
+}
+
+func newNamedNode(r *run, id protocol.NodeID, name string) *node {
 	return &node{
 		run: r, id: id, address: netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), 9091+uint16(id)),
 		host: r.world.NewHost(name), down: r.world.Stream(name + "/downtime"), sessions: r.world.Stream(name + "/sessions"),

@@ -66,6 +66,7 @@ func All() []Scenario {
 		{"backup", "every restore point has what the clients did, under faults of nodes and the bucket", Backup},
 		{"backup-restore", "backup, with restores of topics and of the whole cluster under the same faults",
 			BackupRestore},
+		{"backup-branch", "backup, with a branch that runs beside the cluster and never changes it", BackupBranch},
 		{"balancing", "automatic balancing and repair are safe and settle, whatever gossip reports", Balancing},
 		{"gray", "slow and hung disks, wrong MTUs, starved nodes: writes resume, and health says why not", Gray},
 		{"schemas", "the schema registry on three nodes: no id is given twice, no schema is lost", Schemas},

@@ -5,10 +5,11 @@ package scenarios
 var Sometimes = map[string][]string{
 	"swarm": sometimesAlone, "cluster": sometimesTogether, "shares": sometimesShared, "balancing": sometimesBalanced,
 	"operator": sometimesOperated(), "schemas": sometimesRegistered, "combined": sometimesCombined,
-	"tiered-move": sometimesMoved,
-	"tiered":      sometimesTiered, "backup": sometimesBackedUp, "backup-restore": sometimesRestored,
-	"gray":       sometimesGray(),
-	"long-links": {"sometimes: partition: records arrive while more replica fetches wait"},
+	"tiered": sometimesTiered, "backup": sometimesBackedUp, "backup-restore": sometimesRestored,
+	"backup-branch": {"branches, copying=false", "branches, copying=true", "restored positions"},
+	"tiered-move":   sometimesMoved,
+	"gray":          sometimesGray(),
+	"long-links":    {"sometimes: partition: records arrive while more replica fetches wait"},
 }
 
 func sometimesGray() []string {
