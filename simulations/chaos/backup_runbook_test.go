@@ -86,12 +86,14 @@ var backupScenarios = map[string]func(r *backupRunbook){
 func TestBackupRunbook(t *testing.T) {
 	binary, err := process.Build(t.TempDir())
 	page, unread := os.ReadFile("../../docs/backup.md")
-	if err = errors.Join(err, unread); err != nil {
+	branches, unreadToo := os.ReadFile("../../docs/branches.md")
+	if err = errors.Join(err, unread, unreadToo); err != nil {
 		t.Fatal(err)
 	}
 	_, runbook, _ := strings.Cut(string(page), "\n## Runbook\n")
 	runbook, _, _ = strings.Cut(runbook, "\n## ")
 	sections := strings.Split(runbook, "\n### ")
+	sections = append(sections, strings.Split(string(branches), "\n## ")[1])
 	if len(sections)-1 != len(backupScenarios) || strings.Contains(sections[0], "```") {
 		t.Errorf("%d sections for %d scenarios, or commands outside a section", len(sections)-1, len(backupScenarios))
 	}
