@@ -92,7 +92,8 @@ func checkPeerSecret(d container.Deployment) error {
 // applyDeployment does what needs a running node: it compares the cluster ID and creates the first users.
 func (b *broker) applyDeployment(ctx context.Context, n *node.Node, safe *Secured) error {
 	if id := b.deployment.ClusterID; id != "" && id != n.ClusterID() {
-		b.log.Warn("the configured cluster ID is ignored: an existing cluster keeps its ID, and a restore gets a new one",
+		b.log.Warn("the configured cluster ID is ignored: an existing cluster keeps its ID, "+
+			"and a restore gets a new one",
 			slog.String("configured", id), slog.String("cluster", n.ClusterID()))
 	}
 	users := maps.Clone(b.deployment.Users)
