@@ -56,6 +56,13 @@ func (m *Image) Restoring(tp protocol.TopicPartition) bool {
 	})
 }
 
+// AwaitsRestore is Restoring, except for a serving branch that does not copy, whose restore is never done.
+func (m *Image) AwaitsRestore(tp protocol.TopicPartition) bool {
+	r := m.ClusterRestore()
+	settled := r != nil && r.NoCopy && r.Phase == protocol.RestoreCopying && slices.Contains(r.Topics, tp.Topic)
+	return !settled && m.Restoring(tp)
+}
+
 func (h *hasher) restore(r *protocol.Restore) {
 	names := []string{r.ID, r.URL, r.Series, r.Name, string(r.Source[:])}
 	for _, s := range slices.Concat(names, r.Warnings, r.Selection) {

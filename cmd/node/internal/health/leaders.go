@@ -30,7 +30,7 @@ func (w *leaderWatch) sample(now time.Time) waits {
 	for t := range img.EachTopic {
 		for i, p := range t.EachPartition {
 			at := protocol.TopicPartition{Topic: t.ID, Partition: i}
-			if img.Leader(p) == w.NodeID && w.refuses(at) && !img.Restoring(at) {
+			if img.Leader(p) == w.NodeID && w.refuses(at) && !img.AwaitsRestore(at) {
 				unserved.note(w.unserved, at, wait{topic: t.Name, epoch: p.LeaderEpoch, since: now})
 			}
 		}
