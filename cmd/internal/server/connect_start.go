@@ -151,7 +151,7 @@ func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest
 	}
 	defer door.server.Close()
 	began := time.Now()
-	why := checkTieredState(ctx, config, client, log)
+	why := workerhealth.CheckTieredState(ctx, config, client, log)
 	health.Awaits(why)
 	if why != "" {
 		door.handler.Set(rest.StartingBecause(why))

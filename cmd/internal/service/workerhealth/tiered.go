@@ -1,4 +1,4 @@
-package server
+package workerhealth
 
 import (
 	"cmp"
@@ -20,12 +20,12 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
-// tieredCheckMax bounds how long checkTieredState delays the start of a worker.
+// tieredCheckMax bounds how long CheckTieredState delays the start of a worker.
 const tieredCheckMax = 5 * time.Second
 
-// checkTieredState looks for tiered topics of a worker, as earlier releases have created them, and keeps their records
+// CheckTieredState looks for tiered topics of a worker, as earlier releases have created them, and keeps their records
 // on the brokers from now on. It returns why the worker needs the object store to start, or nothing.
-func checkTieredState(ctx context.Context, settings connect.Config, options []kgo.Opt, log *slog.Logger) string {
+func CheckTieredState(ctx context.Context, settings connect.Config, options []kgo.Opt, log *slog.Logger) string {
 	ctx, cancel := context.WithTimeout(ctx, tieredCheckMax)
 	defer cancel()
 	seeds := kgo.SeedBrokers(settings.List("bootstrap.servers")...)
