@@ -71,10 +71,3 @@ func Plan(ctx context.Context, settings *config.Broker, req restore.Request) (*r
 		restore.Plan(r, req, done)
 	})
 }
-
-// ReadPulse is restore.ReadPulse for the series of a plan.
-func ReadPulse(ctx context.Context, settings *config.Broker, p *backup.Plan) (restore.Pulse, error) {
-	return withReader(ctx, settings, p.URL, func(r *backup.Reader, done func(restore.Pulse, error)) {
-		restore.ReadPulse(r, p.Series, settings.Duration("backup.interval.ms"), done)
-	})
-}

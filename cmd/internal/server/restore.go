@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -69,7 +70,7 @@ type savedRestore struct {
 	// Served says that the node has been ready. Until then, troupe start could bootstrap an empty cluster.
 	Served bool `json:"served"`
 
-	Requested branchFlags `json:"requested,omitzero"`
+	Requested backupcmd.BranchFlags `json:"requested,omitzero"`
 	// Branch and KeepsOffsets are those of protocol.Restore.
 	Branch       bool `json:"branch,omitempty"`
 	KeepsOffsets bool `json:"keeps_offsets,omitempty"`
@@ -87,7 +88,7 @@ func Restore(a *shell.App) *cobra.Command {
 	}
 	applyFlags := o.flags(cmd)
 	r.Flags.Register(cmd)
-	r.Requested.register(cmd)
+	r.Requested.Register(cmd)
 	f := cmd.Flags()
 	dry := f.Bool("dry-run", false, "show what would be restored, and exit")
 	f.BoolVar(&r.allowDamage, "allow-damage", false,
@@ -99,7 +100,7 @@ func Restore(a *shell.App) *cobra.Command {
 		error) {
 		applyFlags()
 		sel, err := r.Flags.Selector(cmd, a.Now())
-		err = cmp.Or(err, r.Requested.resolve(cmd))
+		err = cmp.Or(err, r.Requested.Resolve(cmd))
 		switch {
 		case err != nil:
 			return nil, err
@@ -152,10 +153,13 @@ func (r *restoring) plan(
 	if err != nil {
 		return p, err
 	}
-	if err := r.checkSpace(settings, p, freeSpace); err != nil {
+	if err := backupcmd.CheckSpace(settings, p, r.allowLowSpace); err != nil {
 		return p, err
 	}
-	return p, r.decideBranch(ctx, a, settings, p)
+	if r.sharesBackup(settings) && p.Restore.ID == "" { // a start logs it
+		p.Warnings = append(p.Warnings, sharedBackup)
+	}
+	return p, r.Requested.Decide(ctx, a, settings, p)
 }
 
 // prepare plans the restore and saves it, or finds the one that the data directory has begun.
@@ -248,7 +252,7 @@ func (r *restoring) resume(settings *config.Broker, dir, url string) error {
 			Why: fmt.Sprintf("point %d (%s) of series %s in %s",
 				saved.Point, backup.FormatTime(saved.PointTime), saved.Series, saved.URL)}
 	}
-	if r.Requested.contradicts(saved) {
+	if r.Requested.Contradicts(saved.Requested, saved.Branch) {
 		return &problem.Error{What: dir + " was restored with another --branch, --topics or --no-copy",
 			Kind: problem.Invalid, Next: "leave these flags out to continue; otherwise " + empty}
 	}
@@ -334,4 +338,25 @@ func ownStore(settings *config.Broker) []string {
 		return nil
 	}
 	return []string{config.RemoteURL + "=" + (&url.URL{Scheme: "file", Path: dir}).String()}
+}
+
+const sharedBackup = "backups are off in this branch, because they would go to the original's store: " +
+	"give it its own backup.url"
+
+// sharesBackup reports whether a requested branch would add a series to the original's backup. One that was only
+// detected keeps its backups, because it may be about to replace the original.
+func (s savedRestore) sharesBackup(settings *config.Broker) bool {
+	return s.Requested.Branch && settings.Bool(config.BackupEnable) &&
+		strings.TrimRight(settings.BackupURL(), "/") == strings.TrimRight(s.URL, "/")
+}
+
+// restoredSettings returns those that every start of a restored node adds.
+func (o *startOptions) restoredSettings(settings *config.Broker) []string {
+	added := ownStore(settings)
+	saved, _, _ := loadRestore(settings) // checkInterrupted reports a failure
+	o.backupsOff = saved.sharesBackup(settings)
+	if o.backupsOff {
+		added = append(added, config.BackupEnable+"=false")
+	}
+	return added
 }

@@ -1,8 +1,10 @@
-package server
+package backup
 
 import (
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 )
 
@@ -14,13 +16,14 @@ func TestARestoreThatDoesNotFitIsRefused(t *testing.T) {
 		{refused: true}, {store: "file:///tiered", refused: true},
 		{store: "s3://bucket/prefix"}, {noCopy: true}, {allowed: true},
 	} {
-		settings, err := StoreSettings("", []string{"remote.storage.url=" + c.store})
+		static := []protocol.ConfigEntry{{Key: config.RemoteURL, Value: c.store}}
+		settings, err := config.NewBroker(config.Values{Static: static})
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, p := restoring{allowLowSpace: c.allowed}, &restore.Planned{TieredBytes: 70 << 20}
+		p := &restore.Planned{TieredBytes: 70 << 20}
 		p.Restore.NoCopy = c.noCopy
-		err = r.checkSpace(settings, p, func(string) (int64, error) { return 48 << 20, nil })
+		err = checkSpace(settings, p, c.allowed, func(string) (int64, error) { return 48 << 20, nil })
 		if (err != nil) != c.refused || err == nil && len(p.Warnings) != 1 {
 			t.Errorf("%+v: %v, with the warnings %q", c, err, p.Warnings)
 		}

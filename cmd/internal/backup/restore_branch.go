@@ -1,19 +1,18 @@
-package server
+package backup
 
 import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cluster/config"
-	backupcmd "github.com/troupe-broker/troupe/cmd/internal/backup"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -23,8 +22,8 @@ const (
 	watchEvery = 500 * time.Millisecond
 )
 
-// branchFlags are those of troupe restore that request a branch.
-type branchFlags struct {
+// BranchFlags are those of troupe restore that request a branch.
+type BranchFlags struct {
 	Branch bool     `json:"branch,omitempty"`
 	Topics []string `json:"topics,omitempty"`
 	NoCopy bool     `json:"no_copy,omitempty"`
@@ -32,7 +31,8 @@ type branchFlags struct {
 	decided bool
 }
 
-func (b *branchFlags) register(cmd *cobra.Command) {
+// Register adds the flags to a command.
+func (b *BranchFlags) Register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&b.Branch, "branch", false,
 		"the original still runs: pause connectors, mirrors and shared tables; --branch=false never does")
@@ -40,7 +40,8 @@ func (b *branchFlags) register(cmd *cobra.Command) {
 	f.BoolVar(&b.NoCopy, "no-copy", false, "keep reading the records from the backup; implies --branch")
 }
 
-func (b *branchFlags) resolve(cmd *cobra.Command) error {
+// Resolve checks the flags, and applies what they imply.
+func (b *BranchFlags) Resolve(cmd *cobra.Command) error {
 	f := cmd.Flags()
 	if f.Changed("topics") && len(b.Topics) == 0 {
 		return problem.Usage("leave the flag out for all topics", "--topics is empty")
@@ -53,16 +54,16 @@ func (b *branchFlags) resolve(cmd *cobra.Command) error {
 	return nil
 }
 
-// contradicts reports whether the flags ask for something else than a restore that has begun.
-func (b *branchFlags) contradicts(saved savedRestore) bool {
-	return b.decided && b.Branch != saved.Branch || b.NoCopy && !saved.Requested.NoCopy ||
-		len(b.Topics) > 0 && !slices.Equal(b.Topics, saved.Requested.Topics)
+// Contradicts reports whether the flags ask for something else than a restore that has begun.
+func (b *BranchFlags) Contradicts(requested BranchFlags, isBranch bool) bool {
+	return b.decided && b.Branch != isBranch || b.NoCopy && !requested.NoCopy ||
+		len(b.Topics) > 0 && !slices.Equal(b.Topics, requested.Topics)
 }
 
-// decideBranch makes the plan that of a branch if the flags say so, or if the original still runs.
-func (r *restoring) decideBranch(ctx context.Context, a *shell.App, settings *config.Broker, p *restore.Planned) error {
-	branch := r.Requested.Branch
-	if !r.Requested.decided {
+// Decide makes the plan that of a branch if the flags say so, or if the original still runs.
+func (b *BranchFlags) Decide(ctx context.Context, a *shell.App, settings *config.Broker, p *restore.Planned) error {
+	branch := b.Branch
+	if !b.decided {
 		var err error
 		if branch, err = watchOriginal(ctx, a, settings, p); err != nil {
 			return err
@@ -74,9 +75,6 @@ func (r *restoring) decideBranch(ctx context.Context, a *shell.App, settings *co
 		p.Warnings = append(p.Warnings, "unless the new cluster is a branch, its workers will run the original's "+
 			"connectors, and write to the same systems")
 	}
-	if r.sharesBackup(settings) && p.Restore.ID == "" { // a start logs it
-		p.Warnings = append(p.Warnings, sharedBackup)
-	}
 	return nil
 }
 
@@ -84,7 +82,7 @@ func (r *restoring) decideBranch(ctx context.Context, a *shell.App, settings *co
 // alone proves nothing: a cluster that was just lost has one too. It waits only if there is something to pause.
 func watchOriginal(ctx context.Context, a *shell.App, settings *config.Broker, p *restore.Planned) (bool, error) {
 	warn := func(text string) { p.Warnings = append(p.Warnings, text) }
-	first, err := backupcmd.ReadPulse(ctx, settings, &p.Plan)
+	first, err := readPulse(ctx, settings, &p.Plan)
 	switch {
 	case err != nil || a.Now().After(first.Overdue):
 		return false, err
@@ -101,7 +99,7 @@ func watchOriginal(ctx context.Context, a *shell.App, settings *config.Broker, p
 	slog.New(a.Handler()).Info("checking whether the original still runs", "atMost", wait.Round(time.Second).String(),
 		"next", "to skip this, add --branch if it runs, or --branch=false if it is lost")
 	for began := time.Now(); time.Since(began) < wait && sleep.For(ctx, watchEvery); {
-		now, err := backupcmd.ReadPulse(ctx, settings, &p.Plan)
+		now, err := readPulse(ctx, settings, &p.Plan)
 		if err != nil {
 			return false, err
 		}
@@ -116,23 +114,9 @@ func watchOriginal(ctx context.Context, a *shell.App, settings *config.Broker, p
 	return remaining > wait, ctx.Err()
 }
 
-const sharedBackup = "backups are off in this branch, because they would go to the original's store: " +
-	"give it its own backup.url"
-
-// sharesBackup reports whether a requested branch would add a series to the original's backup. One that was only
-// detected keeps its backups, because it may be about to replace the original.
-func (s savedRestore) sharesBackup(settings *config.Broker) bool {
-	return s.Requested.Branch && settings.Bool(config.BackupEnable) &&
-		strings.TrimRight(settings.BackupURL(), "/") == strings.TrimRight(s.URL, "/")
-}
-
-// restoredSettings returns those that every start of a restored node adds.
-func (o *startOptions) restoredSettings(settings *config.Broker) []string {
-	added := ownStore(settings)
-	saved, _, _ := loadRestore(settings) // checkInterrupted reports a failure
-	o.backupsOff = saved.sharesBackup(settings)
-	if o.backupsOff {
-		added = append(added, config.BackupEnable+"=false")
-	}
-	return added
+// readPulse is restore.ReadPulse for the series of a plan.
+func readPulse(ctx context.Context, settings *config.Broker, p *backup.Plan) (restore.Pulse, error) {
+	return withReader(ctx, settings, p.URL, func(r *backup.Reader, done func(restore.Pulse, error)) {
+		restore.ReadPulse(r, p.Series, settings.Duration("backup.interval.ms"), done)
+	})
 }

@@ -1,4 +1,4 @@
-package server
+package backup
 
 import (
 	"errors"
@@ -18,8 +18,12 @@ import (
 // spareBytes is for the metadata log, the journal and the groups' positions.
 const spareBytes = 16 << 20
 
-// checkSpace adds the local directories to a plan, and refuses it if the records do not fit.
-func (r *restoring) checkSpace(settings *config.Broker, p *restore.Planned, free func(string) (int64, error)) error {
+// CheckSpace adds the local directories to a plan, and refuses it if the records do not fit.
+func CheckSpace(settings *config.Broker, p *restore.Planned, allowLow bool) error {
+	return checkSpace(settings, p, allowLow, freeSpace)
+}
+
+func checkSpace(settings *config.Broker, p *restore.Planned, allowLow bool, free func(string) (int64, error)) error {
 	var refusal error
 	for i, s := range spaceNeeded(settings, p) {
 		var err error
@@ -32,7 +36,7 @@ func (r *restoring) checkSpace(settings *config.Broker, p *restore.Planned, free
 			display.Bytes(s.Needed), s.Directory, display.Bytes(s.Free))
 		cache := min(p.TieredBytes, settings.Int("remote.storage.cache.bytes"))
 		switch {
-		case s.Needed > s.Free && r.allowLowSpace:
+		case s.Needed > s.Free && allowLow:
 			p.Warnings = append(p.Warnings, shortage)
 		case s.Needed > s.Free:
 			refusal = &problem.Error{What: "not enough free space", Why: shortage,
