@@ -64,7 +64,12 @@ func TestOfflineToolsTellARestoredClusterFromItsOriginal(t *testing.T) {
 
 	// This needs no --series, because the branch has written no backups.
 	serveUntil(t, "restore "+url+flags+nodeFlags("PLAINTEXT", addr, t.TempDir()), "cluster is restored")()
-	expect("debug remote verify "+url, shell.ExitUsage, "several clusters", "--restore")
+	clusters, _ := os.ReadDir(filepath.Join(store, "restored"))
+	successor := clusters[0].Name()
+	if successor == branches[0].Name() {
+		successor = clusters[1].Name()
+	}
+	expect("debug remote verify "+url, 0, "reading "+successor, "--restore")
 }
 
 func TestTheAuditTopicIsVerifiedAcrossARestore(t *testing.T) {

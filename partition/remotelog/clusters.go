@@ -16,14 +16,13 @@ const Original = "original"
 
 const restoredPrefix = "restored/"
 
-// ErrSeveralClusters is in the error of Open for a store in which a restored cluster may have replaced another one.
-var ErrSeveralClusters = errors.New("the store has the tiered storage of several clusters")
-
 // Cluster is one that has a catalog in a store.
 type Cluster struct {
 	Name string
 	// Latest is when its catalog was last written.
 	Latest time.Time
+	// earliest is when the oldest entry was written that the catalog still has.
+	earliest time.Time
 }
 
 func (c Cluster) String() string {
@@ -37,9 +36,10 @@ func (c Cluster) String() string {
 // Clusters lists those of a store, the original first.
 func Clusters(store Store) (all []Cluster, _ error) {
 	for name, after := Original, ""; ; {
-		_, written, err := listCatalog(storeOf(store, name))
+		_, found, err := listCatalog(storeOf(store, name))
 		if err == nil {
-			all = append(all, Cluster{name, written})
+			found.Name = name
+			all = append(all, found)
 		} else if !errors.Is(err, ErrNoCatalog) {
 			return nil, err
 		}
@@ -52,21 +52,23 @@ func Clusters(store Store) (all []Cluster, _ error) {
 	}
 }
 
-// current returns the only cluster, apart from branches and from those that the original has outlasted.
-func current(store Store, all []Cluster) (string, error) {
+// Current returns the one of some Clusters that has replaced the others: it is no branch, and the cluster before it had
+// stopped writing when it began.
+func Current(store Store, all []Cluster) (string, error) {
 	if len(all) == 0 {
 		return "", ErrNoCatalog
-	} else if len(all) == 1 {
-		return all[0].Name, nil
 	}
-	candidates := slices.DeleteFunc(slices.Clone(all), func(c Cluster) bool {
-		outlasted := all[0].Name == Original && all[0].Latest.After(c.Latest)
-		return c.Name != Original && (outlasted || isBranch(store, c.Name))
-	})
-	if len(candidates) != 1 {
-		return "", fmt.Errorf("%w: %v", ErrSeveralClusters, all)
+	current := all[0]
+	byStart := func(a, b Cluster) int { return a.earliest.Compare(b.earliest) }
+	if current.Name != Original {
+		current = slices.MinFunc(all, byStart)
 	}
-	return candidates[0].Name, nil
+	for _, c := range slices.SortedFunc(slices.Values(all), byStart) {
+		if c.earliest.After(current.Latest) && !isBranch(store, c.Name) {
+			current = c
+		}
+	}
+	return current.Name, nil
 }
 
 func isBranch(store Store, name string) bool {

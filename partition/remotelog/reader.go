@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -34,18 +33,8 @@ type Reader struct {
 	backups Backups // may be nil
 }
 
-// Open reads the catalog of the cluster that uses a store. After a restore, the error may be ErrSeveralClusters.
-func Open(store Store) (*Reader, error) {
-	all, err := Clusters(store)
-	if err != nil {
-		return nil, err
-	}
-	name, err := current(store, all)
-	if err != nil {
-		return nil, err
-	}
-	return OpenCluster(store, name)
-}
+// Open reads the catalog at the top of a store. After a restore, that may not be the Current cluster's.
+func Open(store Store) (*Reader, error) { return OpenCluster(store, Original) }
 
 // OpenCluster reads the catalog of one of the Clusters.
 func OpenCluster(store Store, name string) (*Reader, error) {
@@ -91,8 +80,8 @@ func (r *Reader) load() error {
 	return err
 }
 
-// listCatalog returns the sequence and the time of the last entry.
-func listCatalog(store Store) (last int64, written time.Time, _ error) {
+// listCatalog returns the sequence of the last entry, and when the entries were written.
+func listCatalog(store Store) (last int64, written Cluster, _ error) {
 	last = -1
 	for after := ""; ; {
 		objects, err := store.List(tiering.CatalogPrefix, after, keysListed)
@@ -101,8 +90,11 @@ func listCatalog(store Store) (last int64, written time.Time, _ error) {
 		}
 		for _, o := range objects {
 			if sequence, ok := tiering.ParseEntryKey(o.Key); ok {
+				if last < 0 {
+					written.earliest = o.Modified
+				}
 				last = sequence
-				written = o.Modified
+				written.Latest = o.Modified
 			}
 			after = o.Key
 		}

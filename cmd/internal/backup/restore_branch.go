@@ -78,7 +78,7 @@ func (b *BranchFlags) Decide(ctx context.Context, a *shell.App, settings *config
 	return nil
 }
 
-// watchOriginal reports whether the original writes another restore point, or still may after watchMax. A recent point
+// watchOriginal reports whether the original writes another restore point within watchMax. A recent point
 // alone proves nothing: a cluster that was just lost has one too. It waits only if there is something to pause.
 func watchOriginal(ctx context.Context, a *shell.App, settings *config.Broker, p *restore.Planned) (bool, error) {
 	warn := func(text string) { p.Warnings = append(p.Warnings, text) }
@@ -109,9 +109,10 @@ func watchOriginal(ctx context.Context, a *shell.App, settings *config.Broker, p
 		}
 	}
 	if remaining > wait {
-		warn("the original's next restore point is not overdue yet, so this cluster is a branch")
+		warn("the original's next restore point is not overdue yet: if it still runs, stop this restore and " +
+			"begin again with --branch")
 	}
-	return remaining > wait, ctx.Err()
+	return false, ctx.Err()
 }
 
 // readPulse is restore.ReadPulse for the series of a plan.

@@ -1,7 +1,6 @@
 package debug
 
 import (
-	"errors"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -9,7 +8,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/partition/remotelog"
-	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // clusterChoice selects one of the clusters in a store, and has the backups from which that borrows objects.
@@ -35,18 +33,18 @@ func (s *remoteStore) openCatalog() (*remotelog.Reader, error) {
 	if s.cluster != "" {
 		return remotelog.OpenCluster(s, s.cluster)
 	}
-	r, err := remotelog.Open(s)
-	if errors.Is(err, remotelog.ErrSeveralClusters) {
-		return nil, problem.Usage("add --restore ID, as 'troupe backup status' shows it, or --restore "+
-			remotelog.Original, "%v", err)
-	} else if err != nil {
+	all, err := remotelog.Clusters(s)
+	if err != nil {
 		return nil, err
 	}
-	all, err := remotelog.Clusters(s)
-	if len(all) > 1 {
-		s.app.Say("reading %s of the clusters %v; --restore chooses another", r.Cluster(), all)
+	name, err := remotelog.Current(s, all)
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	if len(all) > 1 {
+		s.app.Say("reading %s of the clusters %v; --restore chooses another", name, all)
+	}
+	return remotelog.OpenCluster(s, name)
 }
 
 // OpenBackup implements remotelog.Backups.
