@@ -26,7 +26,7 @@ type Backup struct {
 	Uploaded, Downloaded int64 // bytes
 	// Failure says why the last attempt has made no restore point. Problem is empty if the backup is healthy.
 	Failure, Problem string
-	// Warning is something to know that affects no restore. Only the coordinator has it.
+	// Warning is something to know that affects no restore. It can differ between nodes.
 	Warning string
 }
 

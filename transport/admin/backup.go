@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,7 +34,7 @@ type BackupReport struct {
 	Failure   string               `json:"last_failure,omitempty" doc:"why the last attempt has made no restore point"`
 	Problems  []string             `json:"problems" nullable:"false" doc:"empty if the backup is healthy or off"`
 
-	Warning string `json:"warning,omitempty" doc:"names the secret topics that restore points have in clear"`
+	Warning string `json:"warning,omitempty" doc:"affects no restore, such as secret topics that points have in clear"`
 
 	Restores []status.RestoreProgress `json:"restores" nullable:"false" doc:"in the order of their starts"`
 
@@ -150,7 +151,9 @@ func mergeBackup(responses []*backupResponse) BackupReport {
 			off = append(off, b.node)
 		}
 		known = append(known, b)
-		r.Warning = cmp.Or(r.Warning, b.Status.Warning)
+		if !strings.Contains(r.Warning, b.Status.Warning) {
+			r.Warning = strings.TrimPrefix(r.Warning+"; "+b.Status.Warning, "; ")
+		}
 		r.addBroker(b)
 	}
 	if len(enabled) > 0 {

@@ -123,8 +123,13 @@ func (a *agent) serve(m *protocol.BackupStep) {
 		a.respond(m, nil, fmt.Errorf("invalid request: %v", err))
 		return
 	}
+	if r.ListKeys {
+		a.respond(m, &response{Keys: a.keys.IDs()}, nil)
+		return
+	}
 	a.heard.Store(&r.Report)
-	if r.Report.Series != "" {
+	hasKey := len(a.keys.Using(r.Report.Key)) > 0
+	if r.Report.Series != "" && hasKey {
 		a.wanted = r.Report.base
 		a.key = r.Report.Key
 	}
@@ -137,7 +142,7 @@ func (a *agent) serve(m *protocol.BackupStep) {
 		a.respond(m, &response{}, nil)
 	case !meta.Ready || !meta.InTouch:
 		a.respond(m, nil, errors.New("it is starting, or cannot reach the controller"))
-	case len(a.keys.Using(a.key)) == 0:
+	case !hasKey:
 		a.respond(m, nil, storeError{errors.New("its backup.encryption.key lacks the key that the coordinator uses")})
 	case r.Mark == points.MarkFirst:
 		a.session = &session{attempt: r.Attempt, base: a.wanted, began: a.ctx.Now().UnixMilli()}

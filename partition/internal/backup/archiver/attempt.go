@@ -213,11 +213,12 @@ func (a *attempt) storeSettings(done func(error)) {
 	var data []byte
 	next := points.Sealed{Object: points.MetadataKey(a.header.Sequence, a.ctx.Rand())}
 	f := a.currentFindings()
+	key := a.keys.Using(a.key)
 	a.root.Offload(func() error {
 		plain, err := a.meta.Settings()
-		next.Digest = hex.EncodeToString(a.keys.Digest(plain))
+		next.Digest = hex.EncodeToString(key.Digest(plain))
 		if was := a.header.Settings; next.Digest != was.Digest || f != nil && f.settings == was.Object {
-			data = a.keys.Seal(plain)
+			data = key.Seal(plain)
 		}
 		return err
 	}, func(err error) {

@@ -36,12 +36,18 @@ type coordinator struct {
 	doubted *findings
 	// lost says that the store lacks the series that the cluster remembers.
 	lost error
+	// key is the ID of the key that encrypts. rotation says why that is not the first one.
+	key, rotation string
 
 	attempt *attempt      // nil between them
 	failure error         // of the last attempt
 	backoff time.Duration // Invariant: at most half of the interval, and 0 after a restore point.
 	nextAt  time.Duration // monotonic; when the next attempt is due
 	entryAt time.Duration // monotonic; when the last entry was written
+}
+
+func (s *Service) newCoordinator() actors.Actor {
+	return &coordinator{task: task{Service: s}, key: s.keys.ID()}
 }
 
 // Receive implements actors.Actor.
@@ -75,7 +81,7 @@ func (c *coordinator) begin(meta Metadata) {
 		return func(done func(error)) { a.ask(&request{Mark: mark, Settle: settle}, c.stepTimeout(), done) }
 	}
 	bucket.Steps(func(err error) { c.end(a, err) },
-		a.check, a.open, a.remember, a.checkLeaders,
+		a.check, a.open, a.remember, a.checkLeaders, a.agreeOnKey,
 		mark(points.MarkFirst, false), mark(points.MarkPlain, true), mark(points.MarkSeed, false),
 		mark(points.MarkLimit, false), mark(-1, true), mark(points.MarkLast, false),
 		a.awaitMetadata, a.flush, a.resolve, a.storeSettings, a.write)
@@ -115,7 +121,7 @@ func (c *coordinator) end(a *attempt, err error) {
 func isStoreError(err error) bool { return errors.As(err, &storeError{}) }
 
 func (c *coordinator) report() report {
-	r := report{Coordinator: c.config.Node, Key: c.keys.ID()}
+	r := report{Coordinator: c.config.Node, Key: c.key, Warning: c.rotation}
 	if known := c.catalog; known != nil {
 		r.base = base{c.series.Name, known.Sequence, known.ID}
 		r.Latest = known.Latest

@@ -19,6 +19,8 @@ type request struct {
 	Offset int64
 	// Redo has the partitions that lack an object, and the sequence of the catalog in which they do.
 	Redo map[string]int64 `json:",omitempty"`
+	// ListKeys only asks for response.Keys. An earlier release takes it for the end of an attempt.
+	ListKeys bool `json:",omitempty"`
 	// Report alone, without any of the above, ends the attempt.
 	Report report
 }
@@ -36,6 +38,7 @@ type report struct {
 	Pins           []points.Pin `json:",omitempty"`
 	// Failure is that of the last attempt. Problem needs an operator whatever the age of the last point.
 	Failure, Problem string
+	Warning          string `json:",omitempty"`
 }
 
 // base is the last entry. It is zero if that is not known.
@@ -52,6 +55,8 @@ type response struct {
 	// Floor is the lowest ticket of an upload that Logs do not have.
 	Floor int64
 	Logs  []offer `json:",omitempty"`
+	// Keys are the IDs of the node's keys.
+	Keys []string `json:",omitempty"`
 }
 
 // offer is a partition that the node leads.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -112,7 +114,7 @@ func Start(system *actors.System, c Config) (*Service, error) {
 		return nil, err
 	}
 	for _, spec := range []actors.Spec{
-		{Name: "backup-coordinator", New: func() actors.Actor { return &coordinator{task: task{Service: s}} }},
+		{Name: "backup-coordinator", New: s.newCoordinator},
 		{Name: "backup-collector", New: func() actors.Actor { return &collector{task: task{Service: s}} }},
 	} {
 		if _, err := system.Spawn(spec); err != nil {
@@ -188,9 +190,7 @@ func (s *Service) Status() Status {
 		out.Requests[op.String()] = s.bucket.Requests[op].Load()
 		out.Errors[op.String()] = s.bucket.Errors[op].Load()
 	}
-	if f := s.findings.Load(); f != nil {
-		out.Warning = f.warning()
-	}
+	out.Warning = s.warning(r)
 	if out.Retention == math.MaxInt64 {
 		out.Retention = -1
 	}
@@ -210,6 +210,14 @@ func (s *Service) Status() Status {
 	}
 	out.Age = max(out.Age, 0)
 	return out
+}
+
+func (s *Service) warning(r *report) string {
+	all := []string{r.Warning}
+	if f := s.findings.Load(); f != nil {
+		all = append(all, f.warning())
+	}
+	return strings.Join(slices.DeleteFunc(all, func(text string) bool { return text == "" }), "; ")
 }
 
 func (c *Config) encrypts(topic string) bool {

@@ -55,6 +55,14 @@ func NewKeys(secrets []string) (keys Keys) {
 // ID identifies the key that encrypts.
 func (k Keys) ID() string { return hex.EncodeToString(k[0].id) }
 
+// IDs identifies all of them, in order.
+func (k Keys) IDs() (ids []string) {
+	for i := range k {
+		ids = append(ids, k[i:].ID())
+	}
+	return ids
+}
+
 // Using returns the key with an ID, or nothing.
 func (k Keys) Using(id string) Keys {
 	return slices.DeleteFunc(slices.Clone(k), func(one key) bool { return hex.EncodeToString(one.id) != id })
