@@ -3,7 +3,11 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // Settings of backups.
@@ -12,11 +16,20 @@ const (
 	BackupKey    = "backup.encryption.key"
 	// BackupSeries is the cluster-wide dynamic setting in which the cluster remembers its series.
 	BackupSeries = "backup.series"
+	// BackupExclude names the topics that are not backed up.
+	BackupExclude = "backup.exclude.topics"
 
 	backupURL = "backup.url"
 	// backupKeyMin is the least length of a key. Nothing slows down guessing it.
 	backupKeyMin = 32
 )
+
+var excludable = Valid{Rule: "topic names, with * for any text; no internal topic or _schemas", ok: func(v value) bool {
+	return !slices.ContainsFunc(SplitList(v.text), func(name string) bool {
+		plain, _ := regexp.MatchString(`^[\w.*-]*$`, name)
+		return !plain || protocol.IsInternal(name) || name == protocol.SchemasTopic
+	})
+}}
 
 var brokerBackupKeys = []Key{
 	{Name: BackupEnable, Type: Boolean, Default: "false", Enforced: true,
@@ -36,6 +49,9 @@ var brokerBackupKeys = []Key{
 	{Name: BackupSeries, Type: String, Default: "", Update: ClusterWide, Enforced: true,
 		Doc: "Set by the cluster to its backup series and URL; while the store lacks that series, health checks fail " +
 			"until you delete this setting."},
+	{Name: BackupExclude, Type: List, Default: "", Valid: excludable, Update: ClusterWide, Enforced: true,
+		Doc: "Topics that are not backed up, as names in which * matches any text; internal topics and _schemas " +
+			"are always backed up."},
 	{Name: SecretTopics, Type: List, Default: "", Enforced: true,
 		Doc: "Secret topics, beside Connect's config topic: a backup encrypts their records, tiered storage and " +
 			"Iceberg tables never get them, and a restore gives them new offsets."},

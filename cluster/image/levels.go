@@ -57,6 +57,8 @@ const (
 	LevelPipelining int16 = 5
 	// LevelDemotion brings reports of progress between nodes, and the demotion of stalled and slow ones.
 	LevelDemotion = LevelPipelining
+	// LevelPartialBackups brings restore points that omit topics or partitions, and the record of a backup's damage.
+	LevelPartialBackups int16 = 5
 	// LevelLagAges lets a leader tell a group's coordinator that a lag contains no record.
 	LevelLagAges int16 = 5
 	// LevelHandover brings planned leader changes that wait for the successor to catch up.

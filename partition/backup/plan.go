@@ -20,6 +20,12 @@ type TopicRequest = status.RestoreRequest
 // Plan is what a restore brings back. Times are Unix milliseconds.
 type Plan = status.RestorePlan
 
+// Omissions are what a restore point does not have.
+type Omissions = status.Omissions
+
+// Lack is a partition of which a restore point has only what was uploaded earlier.
+type Lack = status.Lack
+
 // PlannedTopic is a topic that a restore creates.
 type PlannedTopic = status.PlannedTopic
 

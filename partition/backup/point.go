@@ -28,6 +28,8 @@ type Point struct {
 	LeaderEpoch    protocol.LeaderEpoch
 	// Deleted are the topics that only earlier points have, in the order of their deletion. Some may have expired.
 	Deleted []Deleted
+	// Omitted is what the point does not have. Partitions also returns the lacking ones, with their earlier records.
+	Omitted Omissions
 
 	reader  *Reader
 	series  archiver.Series
@@ -64,7 +66,8 @@ func (p *Point) load(sequence int64, done func(error)) {
 		p.catalog = c
 		p.Ref = c.Latest
 		p.Cluster = c.Cluster
-		p.Deleted = c.Deleted
+		p.Deleted = c.Gone()
+		p.Omitted = c.Point.Omitted
 		p.NextProducerID = protocol.ProducerID(c.Point.NextProducerID)
 		p.LeaderEpoch = c.Point.LeaderEpoch
 		p.byTopic = map[string][]Partition{}

@@ -145,6 +145,8 @@ type Listed struct {
 	Bytes              int64
 	// Err says that the entry cannot be read. Only its number is known then, and it may be no restore point.
 	Err error
+	// Omitted is what the point does not have. It is nil with Err.
+	Omitted *Omissions
 }
 
 // Points lists the restore points of a series, newest first. A positive limit bounds their number.
@@ -174,6 +176,7 @@ func (r *Reader) Points(series string, limit int, then func([]Listed, error)) {
 						err = nil
 					} else if err == nil && e.Point != nil {
 						found[i] = Listed{Ref: e.Latest, Topics: e.Topics, Partitions: e.Partitions, Bytes: e.Bytes}
+						found[i].Omitted = &e.Point.Omitted
 						oldest = max(oldest, e.Oldest.Point)
 					}
 					done(err)

@@ -28,6 +28,8 @@ type Backup struct {
 	Failure, Problem string
 	// Warning is something to know that affects no restore. It can differ between nodes.
 	Warning string
+	// Omitted is what Latest does not have. Each list ends after 1,000 items.
+	Omitted Omissions `json:",omitzero"`
 }
 
 // RestorePoint names a restore point by the sequence of its entry, which is never 0. It has nothing from after Time.

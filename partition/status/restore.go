@@ -46,6 +46,8 @@ type RestorePlan struct {
 	Newer    Newer    `json:"newer"`
 	Damage   []Damage `json:"damage"`
 	Warnings []string `json:"warnings"`
+	// Omitted is what the point does not have, as far as it concerns this restore.
+	Omitted Omissions `json:"omitted,omitzero"`
 
 	// Branch says that the new cluster runs beside its original.
 	Branch bool `json:"branch,omitempty"`

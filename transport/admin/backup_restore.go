@@ -208,7 +208,7 @@ func restoreRefusal(q status.RestoreRequest, plan *status.RestorePlan, code erro
 		p.Kind, p.Next = problem.NotFound, "troupe backup list"
 	case errors.Is(code, kerr.CorruptMessage):
 		p.Cause = nil // Kafka's code counts as retriable, and this is not
-		if plan != nil && len(plan.Damage) > 0 {
+		if plan != nil && len(plan.Damage)+len(plan.Omitted.Lacking) > 0 {
 			p.Next = "choose an earlier point with --point, or restore the rest with --allow-damage"
 		}
 	}

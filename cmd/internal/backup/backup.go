@@ -87,6 +87,9 @@ func explain(err error, url string) error {
 		p.Kind, p.Next = problem.Auth, "give the original cluster's "+config.BackupKey
 	case errors.Is(err, backup.ErrLaterFormat):
 		p.Next = "use the release that wrote the backup, or a later one"
+	case errors.Is(err, restore.ErrPartial):
+		p.What, p.Kind = "the restore point in "+url+" is partial", problem.Unhealthy
+		p.Next = "choose a complete point with --point; a restore with --allow-damage brings back what this one has"
 	case errors.Is(err, restore.ErrDamaged), backup.IsDamage(err):
 		p.What, p.Kind = "the backup in "+url+" is corrupt or incomplete", problem.Unhealthy
 		p.Next = "put the objects back, or choose another restore point with --at or --point"

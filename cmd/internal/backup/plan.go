@@ -40,11 +40,14 @@ func PlanTable(p *backup.Plan) [][]string {
 			display.Decimal(t.Offsets), display.Bytes(t.Bytes), strings.Join(notes, ", ")})
 	}
 	out = append(append(out, nil), newerRows(p)...)
-	if len(p.Damage)+len(p.Warnings) > 0 {
+	if len(p.Damage)+len(p.Omitted.Lacking)+len(p.Warnings) > 0 {
 		out = append(out, nil)
 	}
 	for _, d := range p.Damage {
 		out = append(out, []string{"unreadable: " + d.String()})
+	}
+	for _, l := range p.Omitted.Lacking {
+		out = append(out, []string{"lacks: " + l.String()})
 	}
 	for _, w := range p.Warnings {
 		out = append(out, []string{"warning: " + w})

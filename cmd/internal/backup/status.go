@@ -184,6 +184,12 @@ func enabledRows(r admin.BackupReport) [][]string {
 		out = append(out, []string{"pin", fmt.Sprintf("point %d for restore %s, until %s",
 			p.Point, p.Restore, backup.FormatTime(p.Expires))})
 	}
+	if len(r.Omitted.Excluded) > 0 {
+		out = append(out, []string{"excluded", groupList(r.Omitted.Excluded)})
+	}
+	for _, l := range r.Omitted.Lacking {
+		out = append(out, []string{"lacks", l.String()})
+	}
 	if r.Failure != "" {
 		out = append(out, []string{"last failure", r.Failure})
 	}

@@ -36,6 +36,7 @@ func redactBackup(r *tagged.BackupResult) {
 		}
 	}
 	r.Redacted, r.Status.URL = true, ""
+	r.Status.Omitted = backup.Omissions{}
 	redact(&r.Status.Failure)
 	redact(&r.Status.Problem)
 	redact(&r.Status.Warning)

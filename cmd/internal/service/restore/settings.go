@@ -3,6 +3,7 @@ package restore
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -11,7 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
-const settingsFormat = 1
+// A partial point has partialFormat, so that a release which would take it for a complete one refuses it.
+const settingsFormat, partialFormat = 1, 2
 
 // Settings is the metadata in a restore point. It has nothing that changes with an election, so most points share it.
 type Settings struct {
@@ -62,11 +64,15 @@ func enforcesACLs(v config.Values) bool {
 }
 
 // EncodeSettings returns those of an image, on a broker with some settings.
-func EncodeSettings(img *image.Image, v config.Values) ([]byte, error) {
+func EncodeSettings(img *image.Image, v config.Values, omitted backup.Omissions) ([]byte, error) {
 	s := Settings{Format: settingsFormat, Defaults: settingsOf(controller.RestoreDefaults(v)),
 		Authorizer: enforcesACLs(v)}
+	if len(omitted.Lacking) > 0 {
+		s.Format = partialFormat
+	}
 	for t := range img.EachTopic {
-		if t.Name != protocol.TransactionsTopic {
+		_, excluded := slices.BinarySearch(omitted.Excluded, t.Name)
+		if t.Name != protocol.TransactionsTopic && !excluded {
 			factor := max(t.ReplicationFactor(), t.Wanted)
 			settings, inherited := controller.SettingsOf(img, t).Effective()
 			s.Topics = append(s.Topics, Topic{t.Name, t.NumPartitions(), factor, settingsOf(settings), inherited})
@@ -93,7 +99,7 @@ func EncodeSettings(img *image.Image, v config.Values) ([]byte, error) {
 func DecodeSettings(data []byte) (*Settings, []image.Record, error) {
 	s := &Settings{}
 	err := json.Unmarshal(data, s)
-	if s.Format > settingsFormat {
+	if s.Format > partialFormat {
 		err = fmt.Errorf("format version %d is %w", s.Format, backup.ErrLaterFormat)
 	}
 	var records []image.Record

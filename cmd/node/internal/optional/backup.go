@@ -5,8 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
@@ -31,7 +34,7 @@ func (b *Backups) Start(tiered *Tiered) (err error) {
 		Node: b.Node, Table: b.Table, URL: s.BackupURL(), Keys: s.BackupKeys(), Limits: tiered.limits,
 		Interval: s.Duration("backup.interval.ms"), Retention: s.Duration("backup.retention.ms"),
 		Metadata: b.metadata, Kind: b.topicKinds(), Reads: restore.Reads, Committing: txn.Committing,
-		Remember: b.rememberSeries, Secret: b.IsSecret,
+		Remember: b.rememberSeries, Secret: b.IsSecret, Producer: producerOf,
 		Reach: func(node protocol.NodeID) actors.PID { return b.Reach(node, protocol.BackupsRouter) },
 		Uploads: func() (int, int64) {
 			u := tiered.uploads()
@@ -47,6 +50,12 @@ func (b *Backups) Start(tiered *Tiered) (err error) {
 		b.Service, err = backup.Start(b.System, c)
 	}
 	return err
+}
+
+func producerOf(transaction []byte) int64 {
+	var v kmsg.TxnMetadataValue
+	_ = v.ReadFrom(transaction) // txn.Committing has decoded it
+	return v.ProducerID
 }
 
 func (b *Backups) rememberSeries(text string) {
@@ -97,17 +106,21 @@ func (b *Backups) metadata() backup.Metadata {
 		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch,
 		Partitions: func(yield func(backup.Leadership) bool) {
 			for t := range img.EachTopic {
+				source, _ := config.Find(t.Config, record.MirrorSource)
 				for i, p := range t.EachPartition {
 					tp := protocol.TopicPartition{Topic: t.ID, Partition: i}
 					if !yield(backup.Leadership{
 						TopicPartition: tp, Name: t.Name, Leader: img.Leader(p), LeaderEpoch: p.LeaderEpoch,
+						Mirrored: source != "",
 					}) {
 						return
 					}
 				}
 			}
 		},
-		Settings: func() ([]byte, error) { return restore.EncodeSettings(img, values) },
+		Settings: func() ([]byte, error) { return restore.EncodeSettings(img, values, backup.Omissions{}) },
+		Extended: img.Level() >= image.LevelPartialBackups, Exclude: b.Images.Broker().List(config.BackupExclude),
+		SettingsWithout: func(o backup.Omissions) ([]byte, error) { return restore.EncodeSettings(img, values, o) },
 	}
 }
 

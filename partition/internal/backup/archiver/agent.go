@@ -43,6 +43,7 @@ type agent struct {
 	// wanted is the coordinator's last entry, and key the ID of its key.
 	wanted  base
 	key     string
+	exclude []string
 	series  Series
 	catalog *points.Catalog // nil until one is loaded
 	// Invariant: the basis of each draft is its log in catalog.
@@ -132,6 +133,7 @@ func (a *agent) serve(m *protocol.BackupStep) {
 	if r.Report.Series != "" && hasKey {
 		a.wanted = r.Report.base
 		a.key = r.Report.Key
+		a.exclude = r.Report.Exclude
 	}
 	if r.ends() || r.Mark == points.MarkFirst {
 		a.endSession()
@@ -145,7 +147,7 @@ func (a *agent) serve(m *protocol.BackupStep) {
 	case !hasKey:
 		a.respond(m, nil, storeError{errors.New("its backup.encryption.key lacks the key that the coordinator uses")})
 	case r.Mark == points.MarkFirst:
-		a.session = &session{attempt: r.Attempt, base: a.wanted, began: a.ctx.Now().UnixMilli()}
+		a.session = &session{attempt: r.Attempt, base: a.wanted, began: a.ctx.Now().UnixMilli(), extended: r.Extended}
 		fallthrough
 	default:
 		a.step(m, r)
@@ -220,7 +222,7 @@ func (a *agent) round(s *session) {
 				done(nil)
 				return
 			}
-			p = &plan{session: s, now: a.ctx.Now().UnixMilli(), key: a.key}
+			p = &plan{session: s, now: a.ctx.Now().UnixMilli(), key: a.key, exclude: a.exclude}
 			a.phase = planning
 			a.root.Offload(func() error {
 				a.plan(p)
@@ -299,7 +301,7 @@ func (a *agent) ticket() int64 { return a.catalog.Sequence + 1 }
 
 // offer returns the drafts and windows of a session. failure is that of its last round.
 func (a *agent) offer(s *session, failure error) *response {
-	r := &response{Floor: a.ticket()}
+	r := &response{Floor: a.ticket(), Stuck: s.stuck}
 	for _, tp := range s.partitions() {
 		m, d := s.marked[tp], a.drafts[tp]
 		if m.handle == nil {
@@ -308,6 +310,7 @@ func (a *agent) offer(s *session, failure error) *response {
 		o := offer{Partition: tp.String(), LeaderEpoch: m.epoch, Window: m.window}
 		if d != nil && d.log != nil && d.checkedFor(m.handle, m.epoch) {
 			o.Change = d.offer(a.catalog, fmt.Sprintf("%016x", a.ctx.Rand()))
+			o.Floor = min(d.pending, a.ticket())
 			if d.next != nil {
 				r.Floor = min(r.Floor, d.next.pending)
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // outcome is what the offers of the agents amount to.
@@ -24,7 +26,7 @@ type outcome uint8
 
 const (
 	unresolved outcome = iota // the offers have not arrived
-	resolving                 // all partitions so far are complete
+	resolving                 // all partitions so far are complete, or may be omitted
 	consistent                // the attempt has a restore point
 	behind                    // some uploads only need more time
 	failed                    // a partition has failed, or there is no consistent cut
@@ -45,6 +47,14 @@ type attempt struct {
 
 	header points.Header
 	logs   []*points.Log
+	seen   []points.Seen
+
+	// extended is Metadata.Extended at its beginning.
+	extended bool
+	omitted  status.Omissions
+	lacked   map[protocol.NamedPartition]status.Lack   // by the last point
+	failing  map[protocol.TopicPartition]time.Duration // the next failingSince
+	stuck    map[int64]bool                            // see response.Stuck
 
 	outcome outcome
 	// Invariant: point is set exactly when the outcome is consistent.
@@ -74,13 +84,17 @@ func (a *attempt) check(done func(error)) {
 
 // checkLeaders saves the uploads of an attempt that cannot succeed.
 func (a *attempt) checkLeaders(done func(error)) {
-	a.root.Offload(func() error {
+	a.root.Offload(func() (err error) {
 		for p := range a.meta.Partitions {
-			if p.Leader == protocol.NoNode {
-				return fmt.Errorf("%v has no leader", p)
+			if p.Leader == protocol.NoNode && !points.Excludes(a.exclude, p.Name) && !a.tolerates(p, false) {
+				err = cmp.Or(err, fmt.Errorf("%v has no leader", p))
 			}
 		}
-		return nil
+		if err != nil {
+			maps.Copy(a.failing, a.failingSince)
+			a.failingSince = a.failing
+		}
+		return err
 	}, done)
 }
 
@@ -120,44 +134,51 @@ func (a *attempt) resolve(done func(error)) {
 		offers := map[protocol.NodeID]map[string]*offer{}
 		a.header.Floor = a.header.Sequence
 		a.outcome = resolving
+		a.stuck = map[int64]bool{}
 		for node, r := range a.responses {
 			offers[node] = make(map[string]*offer, len(r.Logs))
 			for i := range r.Logs {
 				offers[node][r.Logs[i].Partition] = &r.Logs[i]
 			}
-			if !mutation.Is(mutation.BackupCollectsEarly) {
-				a.header.Floor = max(min(a.header.Floor, r.Floor), a.catalog.Floor)
+			for _, producer := range r.Stuck {
+				a.stuck[producer] = true
 			}
+			a.holdFloor(r.Floor)
 		}
-		var seen []points.Seen
 		for p := range a.meta.Partitions {
-			o := offers[p.Leader][p.TopicPartition.String()]
-			l, err := a.accept(p, o)
-			if err != nil {
+			if points.Excludes(a.exclude, p.Name) {
+				a.omitted.Excluded = append(a.omitted.Excluded, p.Name)
+			} else if err := a.accept(p, offers[p.Leader][p.TopicPartition.String()]); err != nil {
 				return err
 			}
-			if l != nil {
-				a.logs = append(a.logs, l)
-			}
-			if l != nil && a.outcome == resolving {
-				seen = append(seen, points.Seen{Log: l, Window: o.Window})
-			}
 		}
+		a.failingSince = a.failing
+		slices.Sort(a.omitted.Excluded)
+		a.omitted.Excluded = slices.Compact(a.omitted.Excluded)
 		slices.SortFunc(a.logs, func(x, y *points.Log) int {
 			return tiering.ComparePartitions(x.Partition, y.Partition)
 		})
 		if a.outcome == resolving {
-			a.makePoint(seen)
+			a.makePoint()
 		}
 		return nil
 	}, done)
 }
 
-// accept returns a partition's log for the entry, or nil. o is what its leader has offered, or nil.
-func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
+// holdFloor lets later entries introduce objects from a ticket on.
+func (a *attempt) holdFloor(ticket int64) {
+	if !mutation.Is(mutation.BackupCollectsEarly) {
+		a.header.Floor = max(min(a.header.Floor, ticket), a.catalog.Floor)
+	}
+}
+
+// accept adds a partition to the entry. o is what its leader has offered, or nil.
+func (a *attempt) accept(p Partition, o *offer) (err error) {
 	var failure error
-	l = a.catalog.Log(p.TopicPartition)
+	l := a.catalog.Log(p.TopicPartition)
 	switch {
+	case p.Leader == protocol.NoNode:
+		o, failure = &offer{}, errors.New("it has no leader")
 	case o == nil || o.LeaderEpoch != p.LeaderEpoch:
 		o, failure = &offer{}, errors.New("its leader has changed, or does not serve it yet")
 	case o.StoreFailed:
@@ -167,12 +188,24 @@ func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
 	}
 	if o.Change != nil {
 		if l, err = a.catalog.Changed(*o.Change); err != nil {
-			return nil, fmt.Errorf("node %d: %w", p.Leader, err)
+			return fmt.Errorf("node %d: %w", p.Leader, err)
 		}
 	}
-	if failure == nil && p.Name != protocol.TransactionsTopic &&
-		(l == nil || l.End != o.Window.Marks[points.MarkLast]) {
+	seen := points.Seen{Log: l, Window: o.Window}
+	switch {
+	case failure != nil || p.Name == protocol.TransactionsTopic:
+	case l == nil || l.End != o.Window.Marks[points.MarkLast]:
 		failure = errors.New("its upload does not end where the restore point needs it")
+	case seen.AwaitedMarker(a.stuck):
+		failure = errNoMarker
+	}
+	if failure != nil && !o.StoreFailed && a.tolerates(p, o.Behind) {
+		a.omit(p, o, l, failure)
+		return nil
+	}
+	if l != nil {
+		a.logs = append(a.logs, l)
+		a.seen = append(a.seen, seen)
 	}
 	switch {
 	case failure == nil || a.outcome == failed:
@@ -183,11 +216,11 @@ func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
 		a.outcome = behind
 		a.incomplete = fmt.Errorf("%v: %w", p, failure)
 	}
-	return l, nil
+	return nil
 }
 
-func (a *attempt) makePoint(seen []points.Seen) {
-	cuts, err := points.Resolve(seen)
+func (a *attempt) makePoint() {
+	cuts, err := points.Resolve(a.seen)
 	if err != nil {
 		a.outcome = failed
 		a.incomplete = err
@@ -196,6 +229,7 @@ func (a *attempt) makePoint(seen []points.Seen) {
 	a.outcome = consistent
 	a.point = &points.Point{
 		NextProducerID: int64(a.meta.NextProducerID), LeaderEpoch: a.meta.LeaderEpoch, Cuts: map[string]points.Cut{},
+		Omitted: a.omitted,
 	}
 	for tp, cut := range cuts {
 		a.point.Cuts[tp.String()] = cut
@@ -215,7 +249,7 @@ func (a *attempt) storeSettings(done func(error)) {
 	f := a.currentFindings()
 	key := a.keys.Using(a.key)
 	a.root.Offload(func() error {
-		plain, err := a.meta.Settings()
+		plain, err := a.encodeSettings()
 		next.Digest = hex.EncodeToString(key.Digest(plain))
 		if was := a.header.Settings; next.Digest != was.Digest || f != nil && f.settings == was.Object {
 			data = key.Seal(plain)
@@ -231,6 +265,13 @@ func (a *attempt) storeSettings(done func(error)) {
 	})
 }
 
+func (a *attempt) encodeSettings() ([]byte, error) {
+	if a.extended {
+		return a.meta.SettingsWithout(a.omitted)
+	}
+	return a.meta.Settings()
+}
+
 func (a *attempt) write(done func(error)) {
 	if a.outcome != consistent && a.ctx.Mono() < a.entryAt+a.config.Interval {
 		done(nil) // the agents keep their drafts
@@ -243,7 +284,7 @@ func (a *attempt) write(done func(error)) {
 	var next *provenEntry
 	a.root.Offload(func() (err error) {
 		e := a.catalog.Next(a.header, a.logs, a.point, a.config.Limits.SnapshotEvery)
-		next, err = encodeEntry(a.catalog, e, a.logs)
+		next, err = encodeEntry(a.lastPoint, a.catalog, e, a.logs)
 		return err
 	}, func(err error) {
 		if err != nil {
@@ -261,12 +302,12 @@ type provenEntry struct {
 }
 
 // encodeEntry asserts that an entry with some logs may follow a catalog, which is nil in a new series.
-func encodeEntry(before *points.Catalog, e *points.Entry, logs []*points.Log) (*provenEntry, error) {
+func encodeEntry(lastPoint, before *points.Catalog, e *points.Entry, logs []*points.Log) (*provenEntry, error) {
 	next, err := points.Apply(before, e)
 	if err != nil {
 		return nil, err
 	}
-	proof := points.ProveEntry(before, next, logs)
+	proof := points.ProveEntry(lastPoint, before, next, logs)
 	invariant.Check(proof == nil, "committing backup entry %d: %v", e.Sequence, proof)
 	return &provenEntry{next, e.Encode()}, nil
 }
@@ -276,6 +317,9 @@ func (a *attempt) commit(next *provenEntry, done func(error)) {
 		switch {
 		case err == nil:
 			a.catalog = next.Catalog
+			if next.Point != nil {
+				a.lastPoint = next.Catalog
+			}
 			a.entryAt = a.ctx.Mono()
 			done(nil)
 		case errors.Is(err, fs.ErrExist):

@@ -1,9 +1,10 @@
 package archiver
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/mutation"
@@ -15,19 +16,29 @@ import (
 
 // A coordinator sends markers only for a decision that is committed in __transaction_state, and writes the next record
 // of that transactional ID only when they are all committed. So the log alone shows which may be missing.
+//
+// A commit stays incomplete while one of its partitions is offline. A barrier waits for it once. From then on it is
+// stuck, and the coordinator checks that each partition of the point has its marker.
 
 // scanBytes bounds what one offloaded job reads of a partition.
 const scanBytes = 16 << 20
 
-var errEnough = errors.New("enough for one job")
+var (
+	errEnough   = errors.New("enough for one job")
+	errNoMarker = errors.New("a committed transaction still lacks a marker: see 'troupe txn list'")
+)
 
 // scan follows a partition of __transaction_state.
 type scan struct {
 	log  *storage.View
 	next int64
-	// committing has the offset of each transactional ID's last record, if that is a decision to commit.
-	committing map[string]int64
+	// committing has each transactional ID's last record, if that is a decision to commit.
+	committing map[string]commit
+	// stuckBelow is the end of the last barrier that has timed out.
+	stuckBelow int64
 }
+
+type commit struct{ offset, producer int64 }
 
 // barrier is a partition whose commits below an offset are waited for.
 type barrier struct {
@@ -51,52 +62,74 @@ func (a *agent) settle(s *session, then func(error)) {
 		}
 		scans[tp] = a.scans[tp]
 		if scans[tp] == nil || !scans[tp].log.SameLog(m.first.Log) {
-			scans[tp] = &scan{committing: map[string]int64{}}
+			scans[tp] = &scan{committing: map[string]commit{}}
 		}
 		scans[tp].log = m.first.Log
 		waiting = append(waiting, barrier{scans[tp], m, m.handle.View().HighWatermark})
 	}
 	a.scans = scans
 	a.scanning = true
-	a.awaitMarkers(waiting, pollEvery, a.ctx.Mono()+a.stepTimeout()*9/10, func(err error) {
+	a.awaitMarkers(s, waiting, pollEvery, a.ctx.Mono()+a.stepTimeout()*9/10, func(err error) {
 		a.scanning = false
+		for _, b := range waiting {
+			s.stuck = append(s.stuck, b.stuck()...)
+		}
 		then(err)
 	})
 }
 
-func (a *agent) awaitMarkers(waiting []barrier, pause, deadline time.Duration, then func(error)) {
+func (s *scan) stuck() (producers []int64) {
+	for _, c := range s.committing {
+		if c.offset < s.stuckBelow {
+			producers = append(producers, c.producer)
+		}
+	}
+	slices.Sort(producers)
+	return producers
+}
+
+func (a *agent) awaitMarkers(s *session, waiting []barrier, pause, deadline time.Duration, then func(error)) {
 	if len(waiting) == 0 {
 		then(nil)
 		return
 	}
 	var rest []barrier
+	failures := make([]error, len(waiting))
 	a.root.Offload(func() error {
-		for _, b := range waiting {
-			if passed, err := b.read(b.handle.View(), a.config.Committing); err != nil {
-				return fmt.Errorf("reading %s: %w", protocol.TransactionsTopic, err)
-			} else if !passed {
+		for i, b := range waiting {
+			passed, err := b.read(b.handle.View(), &a.config)
+			failures[i] = err
+			if err == nil && !passed {
 				rest = append(rest, b)
 			}
 		}
 		return nil
-	}, func(err error) {
+	}, func(error) {
+		for i, b := range waiting {
+			b.err = cmp.Or(b.err, failures[i])
+		}
 		switch {
-		case err != nil || len(rest) == 0:
-			then(err)
+		case len(rest) == 0:
+			then(nil)
 		case a.ctx.Mono() < deadline:
-			a.root.After(pause, func() { a.awaitMarkers(rest, min(2*pause, 20*pollEvery), deadline, then) })
+			a.root.After(pause, func() { a.awaitMarkers(s, rest, min(2*pause, 20*pollEvery), deadline, then) })
+		case s.extended && !slices.ContainsFunc(rest, func(b barrier) bool { return b.next < b.end }):
+			for _, b := range rest {
+				b.stuckBelow = b.end
+			}
+			then(nil)
 		default:
 			// Compaction may have removed the end of a transaction before it was read.
 			maps.DeleteFunc(a.scans, func(_ protocol.TopicPartition, s *scan) bool {
 				return s == rest[0].scan && s.next >= rest[0].end
 			})
-			then(errors.New("a committed transaction still lacks a marker: see 'troupe txn list'"))
+			then(errNoMarker)
 		}
 	})
 }
 
 // read continues the scan, and reports whether the barrier is passed.
-func (b barrier) read(v *view.View, committing func([]byte) bool) (passed bool, err error) {
+func (b barrier) read(v *view.View, config *Config) (passed bool, err error) {
 	if !leads(v) || v.LeaderEpoch != b.epoch {
 		return false, errLeaderChanged
 	}
@@ -113,9 +146,14 @@ func (b barrier) read(v *view.View, committing func([]byte) bool) (passed bool, 
 		}
 		return batch.Each(&decoder, func(r record.Record) error {
 			delete(b.committing, string(r.Key))
-			if committing(r.Value) {
-				b.committing[string(r.Key)] = r.Offset
+			if !config.Committing(r.Value) {
+				return nil
 			}
+			c := commit{offset: r.Offset}
+			if config.Producer != nil {
+				c.producer = config.Producer(r.Value)
+			}
+			b.committing[string(r.Key)] = c
 			return nil
 		})
 	})
@@ -125,8 +163,8 @@ func (b barrier) read(v *view.View, committing func([]byte) bool) (passed bool, 
 		return false, err
 	}
 	b.next = v.HighWatermark
-	for _, offset := range b.committing {
-		if offset < b.end {
+	for _, c := range b.committing {
+		if b.stuckBelow <= c.offset && c.offset < b.end {
 			return false, nil
 		}
 	}

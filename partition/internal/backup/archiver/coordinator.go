@@ -38,6 +38,12 @@ type coordinator struct {
 	lost error
 	// key is the ID of the key that encrypts. rotation says why that is not the first one.
 	key, rotation string
+	// exclude has the patterns of the current or last attempt.
+	exclude []string
+	// lastPoint is the catalog of the latest restore point, or nil.
+	lastPoint *points.Catalog
+	// failingSince has the partitions that have failed in every attempt since a monotonic time.
+	failingSince map[protocol.TopicPartition]time.Duration
 
 	attempt *attempt      // nil between them
 	failure error         // of the last attempt
@@ -65,6 +71,8 @@ func (c *coordinator) Receive(ctx *actors.Context, msg any) {
 		}
 	case !meta.Ready || len(meta.Live) == 0 || meta.Live[0] != c.config.Node:
 		c.catalog = nil
+		c.lastPoint = nil
+		c.failingSince = nil
 		c.failure = nil
 		c.nextAt = 0
 		c.backoff = 0
@@ -76,12 +84,17 @@ func (c *coordinator) Receive(ctx *actors.Context, msg any) {
 
 func (c *coordinator) begin(meta Metadata) {
 	a := &attempt{coordinator: c, id: c.ctx.Rand(), began: c.ctx.Mono(), meta: meta, nodes: meta.Live}
+	a.failing = map[protocol.TopicPartition]time.Duration{}
+	a.extended = meta.Extended
+	if a.extended {
+		c.exclude = meta.Exclude
+	}
 	c.attempt = a
 	mark := func(mark int, settle bool) func(func(error)) {
 		return func(done func(error)) { a.ask(&request{Mark: mark, Settle: settle}, c.stepTimeout(), done) }
 	}
 	bucket.Steps(func(err error) { c.end(a, err) },
-		a.check, a.open, a.remember, a.checkLeaders, a.agreeOnKey,
+		a.check, a.open, a.remember, a.loadLastPoint, a.checkLeaders, a.agreeOnKey,
 		mark(points.MarkFirst, false), mark(points.MarkPlain, true), mark(points.MarkSeed, false),
 		mark(points.MarkLimit, false), mark(-1, true), mark(points.MarkLast, false),
 		a.awaitMetadata, a.flush, a.resolve, a.storeSettings, a.write)
@@ -106,6 +119,9 @@ func (c *coordinator) end(a *attempt, err error) {
 	if err != nil && (c.failure == nil || isStoreError(err) != isStoreError(c.failure)) {
 		c.ctx.Logger().Warn("cannot write a restore point; retrying", "error", err)
 	}
+	if err == nil && len(a.omitted.Lacking) > len(a.lacked) {
+		c.ctx.Logger().Warn("wrote a partial restore point", "reason", a.omitted.Summary())
+	}
 	c.failure = err
 	if c.catalog != nil {
 		c.latest.Store(&written{c.series.Name, c.catalog})
@@ -121,7 +137,7 @@ func (c *coordinator) end(a *attempt, err error) {
 func isStoreError(err error) bool { return errors.As(err, &storeError{}) }
 
 func (c *coordinator) report() report {
-	r := report{Coordinator: c.config.Node, Key: c.key, Warning: c.rotation}
+	r := report{Coordinator: c.config.Node, Key: c.key, Warning: c.rotation, Exclude: c.exclude}
 	if known := c.catalog; known != nil {
 		r.base = base{c.series.Name, known.Sequence, known.ID}
 		r.Latest = known.Latest
@@ -136,6 +152,7 @@ func (c *coordinator) report() report {
 			r.Problem = f.err.Error()
 		}
 	}
+	c.reportOmissions(&r)
 	if c.lost != nil {
 		r.Problem = c.lost.Error()
 	}
@@ -166,6 +183,7 @@ func (c *coordinator) reach(node protocol.NodeID) actors.PID {
 // ask sends a request to every agent, and keeps their responses.
 func (a *attempt) ask(r *request, timeout time.Duration, then func(error)) {
 	r.Attempt = a.id
+	r.Extended = a.extended
 	r.Report = a.report()
 	body, responses, waiting := encode(r), map[protocol.NodeID]*response{}, map[protocol.NodeID]bool{}
 	ended := false

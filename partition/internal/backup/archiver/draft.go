@@ -31,6 +31,8 @@ type draft struct {
 	checked *storage.View
 	// gapEnd is the end of the last local piece that tiered storage has to replace, or 0.
 	gapEnd int64
+	// unreadable says that its last round could not read some records.
+	unreadable bool
 
 	// synced is points.Log.Synced. pass is set if the log was started empty on this replica.
 	synced int64
@@ -155,6 +157,9 @@ func (d *draft) diverges(v *view.View) (bool, error) {
 			differs := at.Epoch != l.Last.Epoch || at.CRC != l.Last.CRC && at.CRC != 0 && l.Last.CRC != 0
 			return differs || span.NextOffset != l.End, err
 		}
+	}
+	if isLost(v, l.End-1) { // its epoch is not known, and the backup has the only copy
+		return false, nil
 	}
 	return int32(view.EpochAt(v, l.End-1)) != l.Last.Epoch, nil
 }

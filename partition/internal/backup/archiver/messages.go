@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // request is the body of a protocol.BackupStep, as JSON.
@@ -14,6 +15,8 @@ type request struct {
 	// Mark is the one to take, or -1. Settle then waits for the markers of the commits so far.
 	Mark   int
 	Settle bool
+	// Extended is that of the Metadata. It lets Settle return response.Stuck instead of failing.
+	Extended bool `json:",omitempty"`
 	// Flush has the records up to the last mark uploaded, for an entry whose metadata has Offset.
 	Flush  bool
 	Offset int64
@@ -39,6 +42,9 @@ type report struct {
 	// Failure is that of the last attempt. Problem needs an operator whatever the age of the last point.
 	Failure, Problem string
 	Warning          string `json:",omitempty"`
+	// Exclude is the coordinator's backup.exclude.topics, which all agents apply.
+	Exclude []string         `json:",omitempty"`
+	Omitted status.Omissions `json:",omitzero"`
 }
 
 // base is the last entry. It is zero if that is not known.
@@ -55,6 +61,8 @@ type response struct {
 	// Floor is the lowest ticket of an upload that Logs do not have.
 	Floor int64
 	Logs  []offer `json:",omitempty"`
+	// Stuck are the producers of the commits that a barrier has stopped waiting for.
+	Stuck []int64 `json:",omitempty"`
 	// Keys are the IDs of the node's keys.
 	Keys []string `json:",omitempty"`
 }
@@ -65,6 +73,8 @@ type offer struct {
 	LeaderEpoch protocol.LeaderEpoch
 	// Change is nil if the catalog has the log already.
 	Change *points.Change `json:",omitempty"`
+	// Floor is the lowest ticket that Change introduces.
+	Floor int64 `json:",omitempty"`
 	// Failure says why the window is not complete, and StoreFailed that the store is the cause.
 	Failure     string `json:",omitempty"`
 	StoreFailed bool   `json:",omitempty"`

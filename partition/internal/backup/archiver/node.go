@@ -46,6 +46,8 @@ type Config struct {
 	Reads func(record.Batch) []points.Read
 	// Committing reports whether a value of __transaction_state is a commit whose markers may be missing.
 	Committing func(value []byte) bool
+	// Producer returns the producer ID in such a value. It is needed with Metadata.Extended.
+	Producer func(value []byte) int64
 }
 
 // Metadata is what a backup needs of the cluster metadata at one moment.
@@ -68,6 +70,13 @@ type Metadata struct {
 	Restores map[string]protocol.TopicID
 	// Settings encodes what a restore needs beside the records. It may take a while.
 	Settings func() ([]byte, error)
+
+	// Extended says that the feature level allows partial points, exclusions and the record of damage.
+	Extended bool
+	// Exclude is backup.exclude.topics.
+	Exclude []string
+	// SettingsWithout replaces Settings if Extended is set.
+	SettingsWithout func(status.Omissions) ([]byte, error)
 }
 
 // Partition is one of the cluster.
@@ -76,6 +85,12 @@ type Partition struct {
 	Name        string
 	Leader      protocol.NodeID
 	LeaderEpoch protocol.LeaderEpoch
+	// Mirrored says that its records and transactions are those of another cluster.
+	Mirrored bool
+}
+
+func (p Partition) named() protocol.NamedPartition {
+	return protocol.NamedPartition{Topic: p.Name, Partition: p.Partition}
 }
 
 func (p Partition) String() string {
@@ -190,7 +205,9 @@ func (s *Service) Status() Status {
 		out.Requests[op.String()] = s.bucket.Requests[op].Load()
 		out.Errors[op.String()] = s.bucket.Errors[op].Load()
 	}
-	out.Warning = s.warning(r)
+	meta := s.config.Metadata()
+	out.Warning = s.warning(meta, r)
+	out.Omitted = r.Omitted
 	if out.Retention == math.MaxInt64 {
 		out.Retention = -1
 	}
@@ -212,12 +229,21 @@ func (s *Service) Status() Status {
 	return out
 }
 
-func (s *Service) warning(r *report) string {
-	all := []string{r.Warning}
+func (s *Service) warning(meta Metadata, r *report) string {
+	all := []string{r.Warning, exclusionWarning(meta, r)}
 	if f := s.findings.Load(); f != nil {
 		all = append(all, f.warning())
 	}
 	return strings.Join(slices.DeleteFunc(all, func(text string) bool { return text == "" }), "; ")
+}
+
+// logOf returns the fields that say how a partition is stored. key is the ID of the one for secret topics.
+func (c *Config) logOf(tp protocol.TopicPartition, topic, key string) points.Log {
+	l := points.Log{Partition: tp, Topic: topic, Kind: c.Kind(topic)}
+	if c.encrypts(topic) {
+		l.Key = key
+	}
+	return l
 }
 
 func (c *Config) encrypts(topic string) bool {

@@ -128,7 +128,7 @@ func (a *attempt) create(name string, done func(error)) {
 		ID: fmt.Sprintf("%016x", a.ctx.Rand()), Time: a.ctx.Now().UnixMilli(),
 		Cluster: a.meta.Cluster, Metadata: tiering.Position(a.meta.Position),
 	}}
-	empty, err := encodeEntry(nil, e, nil)
+	empty, err := encodeEntry(nil, nil, e, nil)
 	if err != nil {
 		done(err)
 		return

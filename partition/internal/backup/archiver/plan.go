@@ -23,6 +23,7 @@ type plan struct {
 	session *session // nil in the background
 	now     int64    // Unix milliseconds
 	key     string
+	exclude []string
 	works   []*work
 	// more says that another round is due at once.
 	more bool
@@ -62,7 +63,7 @@ func (a *agent) plan(p *plan) {
 	}
 	a.config.Table.Each(func(h *view.Handle) bool {
 		v, d := h.View(), a.drafts[h.Partition]
-		if !leads(v) || h.TopicName == protocol.TransactionsTopic {
+		if !leads(v) || h.TopicName == protocol.TransactionsTopic || points.Excludes(p.exclude, h.TopicName) {
 			return true
 		}
 		if d == nil {
@@ -145,10 +146,7 @@ func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
 
 // prepare makes a draft one that the replica's records from an offset on can continue.
 func (a *agent) prepare(p *plan, h *view.Handle, v *view.View, d *draft, start int64) (err error) {
-	like := points.Log{Partition: h.Partition, Topic: h.TopicName, Kind: a.config.Kind(h.TopicName)}
-	if a.config.encrypts(h.TopicName) {
-		like.Key = p.key
-	}
+	like := a.config.logOf(h.Partition, h.TopicName, p.key)
 	l, checked := d.log, d.checkedFor(h, v.LeaderEpoch)
 	restart := l == nil || l.Kind != like.Kind || l.Key != like.Key
 	switch {
@@ -246,6 +244,9 @@ func (a *agent) divide(p *plan) {
 }
 
 func (w *work) divide(size, room int64) (total int64) {
+	if w.unreadable { // the pieces after the first would be uploaded in vain
+		room = 1
+	}
 	if w.log.End < w.localFrom() {
 		w.room = min(room, w.bytes+1)
 		return w.room

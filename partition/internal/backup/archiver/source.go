@@ -3,6 +3,7 @@ package archiver
 import (
 	"errors"
 
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
@@ -32,4 +33,14 @@ func (w *work) rereadFromTier(p *piece) bool {
 		w.err = errUnconfirmedGap
 	}
 	return true
+}
+
+// isLost reports whether tiered storage has given up an offset.
+func isLost(v *view.View, offset int64) bool {
+	r := view.OfView(v).Remote
+	if r == nil || r.Head == nil {
+		return false
+	}
+	i := tiering.Find(r.Head.Extents, offset)
+	return i < len(r.Head.Extents) && r.Head.Extents[i].IsLost()
 }

@@ -191,6 +191,7 @@ func (a *agent) apply(p *plan, w *work) {
 	m, now, progress := w.marked, a.ctx.Now().UnixMilli(), false
 	var epochs format.Epochs
 	if len(w.pieces) > 0 {
+		w.unreadable = w.err != nil
 		epochs, _ = view.EpochsOfBothTiers(w.view)
 	}
 	for _, piece := range w.pieces {

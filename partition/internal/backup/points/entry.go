@@ -51,6 +51,8 @@ type Point struct {
 	LeaderEpoch protocol.LeaderEpoch `json:"leader_epoch"`
 	// Cuts has the partitions that do not simply end with their logs.
 	Cuts map[string]Cut `json:"cuts,omitempty"`
+	// Omitted needs feature level 5.
+	Omitted status.Omissions `json:"omitted,omitzero"`
 }
 
 // Deleted is a topic that has left the catalog, with the last restore point that has it.

@@ -10,7 +10,10 @@ import (
 
 // ProveEntry fails unless next may follow base in a series: it has the intended logs, revives no expired restore point,
 // and introduces no object that the collector may have deleted. base is nil for the first entry.
-func ProveEntry(base, next *Catalog, intended []*Log) error {
+//
+// lastPoint, which may be nil, is the catalog of base's latest restore point. Its logs may return, because the
+// collector judges only by restore points.
+func ProveEntry(lastPoint, base, next *Catalog, intended []*Log) error {
 	if base == nil {
 		base = &Catalog{Header: Header{Sequence: -1}}
 	}
@@ -35,6 +38,9 @@ func ProveEntry(base, next *Catalog, intended []*Log) error {
 		l := next.logs[want.Partition]
 		if l == nil || l.Start != want.Start || l.End != want.End || !slices.Equal(l.Extents, want.Extents) {
 			return fmt.Errorf("%v does not read back as it was offered", want.Partition)
+		}
+		if lastPoint != nil && lastPoint.Latest == base.Latest && lastPoint.logs[l.Partition] == want {
+			continue
 		}
 		before := cmp.Or(base.logs[l.Partition], &Log{})
 		for _, o := range tiering.Introduced(before.Extents, l.Extents) {

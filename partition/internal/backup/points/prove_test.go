@@ -51,7 +51,7 @@ func TestProveEntry(t *testing.T) {
 		base, _ := provenPoint(6)
 		next, l := provenPoint(7)
 		spoil(next, l)
-		wantProof(t, ProveEntry(base, next, []*Log{l}), want)
+		wantProof(t, ProveEntry(nil, base, next, []*Log{l}), want)
 	}
 }
 
