@@ -95,7 +95,7 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 				}
 				then(p.Planned, err)
 			})
-		}, p.compare, p.checkSelection, p.verify, p.readGroups, p.readLocal, p.pin)
+		}, p.compare, p.checkSelection, p.verify, p.readGroups, p.readLocal, p.checkOmissions, p.pin)
 	})
 }
 
@@ -149,6 +149,9 @@ func (p *planner) openLatest(point int64, then func(*Source)) {
 }
 
 func (p *planner) choose(latest *Source) error {
+	if err := p.checkExcluded(latest); err != nil {
+		return err
+	}
 	s, r := p.source, &p.Restore
 	switch found := s.Partitions(p.Topic); {
 	case p.Topic == "":
@@ -309,8 +312,8 @@ func (p *planner) verify(done func(error)) {
 				err = fmt.Errorf("%w, and %d more", err, len(damage)-1)
 			}
 		} else if len(damage) > 0 {
-			p.warn("unreadable offsets hold up the restore, and all new restore points, until the objects are back " +
-				"or 'troupe topic trim' has passed them")
+			p.warn("unreadable offsets hold up the restore, and their partitions' backup, until the objects are " +
+				"back or 'troupe topic trim' has passed them")
 		}
 		done(err)
 	})
