@@ -29,8 +29,10 @@ type draft struct {
 	handle  *view.Handle
 	epoch   protocol.LeaderEpoch
 	checked *storage.View
-	// gapEnd is the end of the last local piece that tiered storage has to replace, or 0.
-	gapEnd int64
+	// gapEnd is the offset up to which tiered storage replaces the local log, until the draft has caught up.
+	// Invariant: it is 0 if tierDamaged is set.
+	gapEnd      int64
+	tierDamaged bool
 	// unreadable says that its last round could not read some records.
 	unreadable bool
 

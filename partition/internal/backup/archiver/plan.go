@@ -162,6 +162,7 @@ func (a *agent) prepare(p *plan, h *view.Handle, v *view.View, d *draft, start i
 		d.handle = h
 		d.epoch = v.LeaderEpoch
 		d.gapEnd = 0
+		d.tierDamaged = false
 		d.pass = nil
 		d.next = nil
 	}

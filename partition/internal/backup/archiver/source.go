@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"errors"
+	"math"
 
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/view"
@@ -19,9 +20,12 @@ func (w *work) localFrom() int64 {
 }
 
 // rereadFromTier reports whether a piece must be discarded, because tiered storage may have records that a repair
-// has removed from the local log. Compacted and mirrored topics are exempt: their gaps are normal.
+// has removed from the local log. Such a gap looks like those of compaction and mirrors.
 func (w *work) rereadFromTier(p *piece) bool {
-	if p.source != nil || !p.summary.Gaps || w.view.Config.Compact || w.view.Config.Mirrored {
+	if p.source != nil && w.expectsGaps() && !w.tierDamaged {
+		w.gapEnd = math.MaxInt64
+	}
+	if p.source != nil || !p.summary.Gaps || w.tierDamaged {
 		return false
 	}
 	r := view.OfView(w.view).Remote
@@ -29,10 +33,23 @@ func (w *work) rereadFromTier(p *piece) bool {
 		return false
 	}
 	w.gapEnd = p.end
+	if w.view.Config.Compact { // the tier may have dropped the tombstones for records that were read locally
+		w.pass = nil
+	}
 	if !r.Confirmed {
 		w.err = errUnconfirmedGap
 	}
 	return true
+}
+
+func (w *work) expectsGaps() bool { return w.view.Config.Compact || w.view.Config.Mirrored }
+
+// noteFailure lets a log whose gaps are normal continue locally, if the tier has lost its copy.
+func (w *work) noteFailure() {
+	if w.expectsGaps() && w.room > 0 && (IsDamage(w.err) || isLost(w.view, w.log.End)) {
+		w.tierDamaged = true
+		w.gapEnd = 0
+	}
 }
 
 // isLost reports whether tiered storage has given up an offset.

@@ -226,6 +226,7 @@ func (a *agent) apply(p *plan, w *work) {
 	case m.err != nil:
 	case w.err == nil && w.log.End >= m.window.Marks[points.MarkLast]:
 		m.upload = uploadComplete
+		w.gapEnd = 0
 		w.synced = max(w.synced, p.session.began)
 	case w.err == nil:
 		p.more = true
@@ -234,5 +235,6 @@ func (a *agent) apply(p *plan, w *work) {
 		p.more = true
 	default:
 		m.err = w.err
+		w.noteFailure()
 	}
 }
