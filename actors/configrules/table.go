@@ -85,6 +85,8 @@ var topicRules = []Rule{
 var brokerRules = []Rule{
 	{Key: "backup.series", Owner: OwnerBroker, Finding: true,
 		hazards: []hazard{{Stops, removed, "ends the alarm for a lost backup"}}},
+	{Key: "backup.damage", Owner: OwnerBroker, Finding: true,
+		hazards: []hazard{{Stops, removed, "ends the alarm for damaged restore points"}}},
 	{Key: "backup.exclude.topics", hazards: []hazard{{Endangers, changed, "changes which topics are backed up"}}},
 	{Key: "metadata.rollback.detected", Owner: OwnerBroker, Finding: true,
 		hazards: []hazard{{Deletes, removed, "resumes retention and compaction under settings that may be outdated"}}},

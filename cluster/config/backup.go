@@ -16,6 +16,8 @@ const (
 	BackupKey    = "backup.encryption.key"
 	// BackupSeries is the cluster-wide dynamic setting in which the cluster remembers its series.
 	BackupSeries = "backup.series"
+	// BackupDamage is the one in which it reports damaged restore points.
+	BackupDamage = "backup.damage"
 	// BackupExclude names the topics that are not backed up.
 	BackupExclude = "backup.exclude.topics"
 
@@ -49,6 +51,9 @@ var brokerBackupKeys = []Key{
 	{Name: BackupSeries, Type: String, Default: "", Update: ClusterWide, Enforced: true,
 		Doc: "Set by the cluster to its backup series and URL; while the store lacks that series, health checks fail " +
 			"until you delete this setting."},
+	{Name: BackupDamage, Type: String, Default: "", Update: ClusterWide, Enforced: true,
+		Doc: "Set by the cluster when restore points need missing, corrupt or archived objects; health checks fail " +
+			"until the objects are back or you delete this setting."},
 	{Name: BackupExclude, Type: List, Default: "", Valid: excludable, Update: ClusterWide, Enforced: true,
 		Doc: "Topics that are not backed up, as names in which * matches any text; internal topics and _schemas " +
 			"are always backed up."},
@@ -78,9 +83,12 @@ func (b *Broker) checkBackup() error {
 				BackupKey, backupKeyMin, generate)}
 		}
 	}
-	switch series, _ := Find(b.values.Static, BackupSeries); {
-	case series != "":
-		return unhonoured(BackupSeries, BackupSeries+" is not supported in a file: the cluster sets it")
+	for _, key := range []string{BackupSeries, BackupDamage} {
+		if value, _ := Find(b.values.Static, key); value != "" {
+			return unhonoured(key, key+" is not supported in a file: the cluster sets it")
+		}
+	}
+	switch {
 	case !b.Bool(BackupEnable):
 	case !b.HasRemoteStorage():
 		return &Invalid{Key: BackupEnable, Conflict: true, Reason: BackupEnable + "=true requires " + RemoteURL}

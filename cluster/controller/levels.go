@@ -132,7 +132,7 @@ var addedSettings = []struct {
 	}},
 	{image.LevelIceberg, protocol.ResourceBroker, []string{"log.iceberg.commit.interval.ms"}},
 	{image.LevelActiveStore, protocol.ResourceTopic, []string{"iceberg.claim.from"}},
-	{image.LevelPartialBackups, protocol.ResourceBroker, []string{config.BackupExclude}},
+	{image.LevelPartialBackups, protocol.ResourceBroker, []string{config.BackupExclude, config.BackupDamage}},
 	{image.LevelDemotion, protocol.ResourceBroker, []string{
 		"auto.demotion.enable", "auto.demotion.slow.flush.ms", "auto.demotion.recovery.ms", config.StallTimeout,
 		config.MaintenanceLeavesISR,

@@ -66,7 +66,7 @@ func Start(system *actors.System, c Config) (*Service, error) { return archiver.
 // SeriesPrefix begins the keys of a series in its store.
 func SeriesPrefix(series string) string { return points.SeriesPrefix(series) }
 
-// IsDamage reports whether an error is about a missing or corrupt object.
+// IsDamage reports whether an error is about a missing, corrupt or archived object.
 func IsDamage(err error) bool { return archiver.IsDamage(err) }
 
 // LoopOf returns the loop of the actor that ctx belongs to, which must run each Step that it receives.

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -21,6 +22,8 @@ type Point struct {
 	Series, Cluster string
 	// Latest is the last restore point of the series.
 	Latest Ref
+	// Damaged are the retained points of the series in which the cluster has found damage.
+	Damaged status.PointRanges
 	// Settings is what Metadata.Settings has returned.
 	Settings []byte
 	// NextProducerID is above every producer ID that the cluster had used. LeaderEpoch is its highest one.
@@ -34,6 +37,7 @@ type Point struct {
 	reader  *Reader
 	series  archiver.Series
 	catalog *points.Catalog
+	known   *points.Damage // to the last entry
 	byTopic map[string][]Partition
 }
 

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -76,7 +77,7 @@ func (r *Reader) header(name string, then func(h points.Header, damage, err erro
 
 // headerAfter lists again if an entry above last is missing, because it may have expired since the listing.
 func (r *Reader) headerAfter(s archiver.Series, last int64, then func(h points.Header, damage, err error)) {
-	s.Sequences(0, func(all []int64, err error) {
+	s.Written(func(all []int64, err error) {
 		var damage error
 		var try func(i int)
 		try = func(i int) {
@@ -152,7 +153,7 @@ type Listed struct {
 // Points lists the restore points of a series, newest first. A positive limit bounds their number.
 func (r *Reader) Points(series string, limit int, then func([]Listed, error)) {
 	s := archiver.Open(r.root, series)
-	s.Sequences(0, func(all []int64, err error) {
+	s.Written(func(all []int64, err error) {
 		if err != nil {
 			then(nil, err)
 			return
@@ -194,7 +195,13 @@ func (r *Reader) Points(series string, limit int, then func([]Listed, error)) {
 			then(nil, fmt.Errorf("%w: the store has no series %s", ErrNoPoint, series))
 			return
 		}
-		next(all[len(all)-1], max(all[0], 1))
+		r.header(series, func(h points.Header, _, err error) { // the oldest entries may be missing
+			if err != nil {
+				then(nil, err)
+				return
+			}
+			next(all[len(all)-1], cmp.Or(h.Oldest.Point, max(all[0], 1)))
+		})
 	})
 }
 
@@ -232,6 +239,8 @@ func (r *Reader) Open(sel Selector, then func(*Point, error)) {
 	}, func(done func(error)) {
 		r.header(p.Series, func(h points.Header, damage, err error) {
 			last = h
+			p.known = h.Damage
+			p.Damaged = h.Damage.From(h.Oldest.Point)
 			p.Latest = h.Latest
 			switch {
 			case err != nil:

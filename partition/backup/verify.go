@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
@@ -21,8 +20,8 @@ type Damage = status.Damage
 // Verification says what Verify does.
 type Verification struct {
 	Partitions []Partition
-	// Download has every chunk downloaded and its batches checked. Otherwise the objects must only exist and be long
-	// enough.
+	// Download has every chunk downloaded and its batches checked. Otherwise the objects must exist, be long
+	// enough and not be archived, and only those that the cluster has found damaged are downloaded.
 	Download bool
 	// Progress, if set, hears of the bytes of each chunk.
 	Progress func(bytes int64)
@@ -32,14 +31,14 @@ type Verification struct {
 type verifier struct {
 	*Point
 	Verification
-	shared map[string]int64
+	listed *archiver.Inventory
 	damage []Damage
 }
 
 // Verify returns the damage in some partitions, in order. The error is one of the access to the store, or says that the
 // point has expired meanwhile.
 func (p *Point) Verify(how Verification, then func([]Damage, error)) {
-	v := &verifier{Point: p, Verification: how}
+	v := &verifier{Point: p, Verification: how, listed: archiver.NewInventory(p.series, p.known)}
 	Steps(func(err error) {
 		slices.SortFunc(v.damage, func(a, b Damage) int {
 			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition),
@@ -47,10 +46,7 @@ func (p *Point) Verify(how Verification, then func([]Damage, error)) {
 		})
 		then(v.damage, err)
 	}, func(done func(error)) {
-		v.list(tiering.SharedPrefix, func(sizes map[string]int64, err error) {
-			v.shared = sizes
-			done(err)
-		})
+		v.list(tiering.SharedPrefix, done)
 	}, func(done func(error)) {
 		limit := readsAtOnce
 		if how.Download {
@@ -66,24 +62,18 @@ func (p *Point) Verify(how Verification, then func([]Damage, error)) {
 	})
 }
 
-func (v *verifier) list(prefix string, then func(map[string]int64, error)) {
+func (v *verifier) list(prefix string, then func(error)) {
 	if v.Download {
-		then(nil, nil)
+		then(nil)
 		return
 	}
-	sizes := map[string]int64{}
-	v.series.Each(prefix, "", func(objects []env.Object, next func(error)) {
-		for _, o := range objects {
-			sizes[o.Key] = o.Size
-		}
-		next(nil)
-	}, func(err error) { then(sizes, err) })
+	v.listed.List(prefix, then)
 }
 
 func (v *verifier) partition(of Partition, done func(error)) {
 	l := v.catalog.Log(of.TopicPartition)
 	l = l.At(v.catalog.Cut(l))
-	walk := func(own map[string]int64, err error) {
+	walk := func(err error) {
 		if err != nil {
 			done(err)
 			return
@@ -95,15 +85,13 @@ func (v *verifier) partition(of Partition, done func(error)) {
 				finish(failure)
 			case v.Download:
 				v.series.Chunk(l, e, v.reader.keys, checkBatches, finish)
-			case e.Shared:
-				finish(v.series.CheckSize(l, e, v.shared))
 			default:
-				finish(v.series.CheckSize(l, e, own))
+				v.listed.Check(l, e, false, finish)
 			}
 		}, done)
 	}
 	if !slices.ContainsFunc(l.Extents, func(e tiering.Extent) bool { return !e.Shared }) {
-		walk(nil, nil)
+		walk(nil)
 		return
 	}
 	v.list(tiering.PartitionPrefix(l.Partition), walk)

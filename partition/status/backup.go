@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -30,6 +31,31 @@ type Backup struct {
 	Warning string
 	// Omitted is what Latest does not have. Each list ends after 1,000 items.
 	Omitted Omissions `json:",omitzero"`
+	// Damaged are the retained points that need a missing, corrupt or archived object.
+	Damaged PointRanges `json:",omitempty"`
+}
+
+// PointRange is the restore points from First to Last, both included.
+type PointRange struct {
+	First int64 `json:"first"`
+	Last  int64 `json:"last"`
+}
+
+// PointRanges are in order.
+type PointRanges []PointRange
+
+// rangesShown bounds the ranges in a text.
+const rangesShown = 10
+
+func (all PointRanges) String() string {
+	var texts []string
+	for _, r := range all[:min(len(all), rangesShown)] {
+		texts = append(texts, fmt.Sprintf("%d to %d", r.First, r.Last))
+	}
+	if len(all) > rangesShown {
+		texts = append(texts, "and more")
+	}
+	return strings.Join(texts, ", ")
 }
 
 // RestorePoint names a restore point by the sequence of its entry, which is never 0. It has nothing from after Time.

@@ -36,7 +36,8 @@ type BackupReport struct {
 
 	Warning string `json:"warning,omitempty" doc:"affects no restore, such as secret topics that points have in clear"`
 
-	Omitted status.Omissions `json:"omitted,omitzero" doc:"what the last restore point does not have"`
+	Omitted status.Omissions   `json:"omitted,omitzero" doc:"what the last restore point does not have"`
+	Damaged status.PointRanges `json:"damaged_points,omitempty" doc:"they need missing, corrupt or archived objects"`
 
 	Restores []status.RestoreProgress `json:"restores" nullable:"false" doc:"in the order of their starts"`
 
@@ -187,6 +188,7 @@ func (r *BackupReport) addBroker(b *backupResponse) {
 func (r *BackupReport) setStatus(s status.Backup) {
 	r.Enabled, r.URL, r.Series, r.Bytes, r.Failure = true, s.URL, s.Series, s.Bytes, s.Failure
 	r.Interval, r.Retention = s.Interval.Milliseconds(), s.Retention.Milliseconds()
+	r.Damaged = s.Damaged
 	r.Omitted = s.Omitted
 	if s.Retention < 0 {
 		r.Retention = -1

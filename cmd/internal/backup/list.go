@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -21,19 +22,38 @@ type pointRow struct {
 	Partitions int    `json:"partitions"`
 	Bytes      int64  `json:"bytes" doc:"the size of its records; points share their objects"`
 	Error      string `json:"error,omitempty" doc:"why it cannot be read"`
+	Damage     string `json:"damage,omitempty" doc:"a missing, corrupt or archived object that it needs"`
+
+	Omitted backup.Omissions `json:"omitted,omitzero" doc:"what it does not have"`
+}
+
+func (r pointRow) state() string {
+	switch o := r.Omitted; {
+	case r.Damage != "":
+		return "damaged"
+	case len(o.Lacking) > 0:
+		var names []string
+		for _, l := range o.Lacking {
+			names = append(names, fmt.Sprintf("%s-%d", l.Topic, l.Partition))
+		}
+		return "partial: lacks " + groupList(names)
+	case len(o.Excluded) > 0:
+		return "ok, excludes " + groupList(o.Excluded)
+	}
+	return "ok"
 }
 
 type pointRows []pointRow
 
 func (rows pointRows) Table() [][]string {
-	out := [][]string{{"SERIES", "POINT", "TIME", "TOPICS", "PARTITIONS", "SIZE"}}
+	out := [][]string{{"SERIES", "POINT", "TIME", "TOPICS", "PARTITIONS", "SIZE", "STATE"}}
 	for _, r := range rows {
 		if r.Error != "" {
 			out = append(out, []string{r.Series, display.Decimal(r.Point), "unreadable"})
 			continue
 		}
 		out = append(out, []string{r.Series, display.Decimal(r.Point), backup.FormatTime(r.Time),
-			display.Decimal(r.Topics), display.Decimal(r.Partitions), display.Bytes(r.Bytes)})
+			display.Decimal(r.Topics), display.Decimal(r.Partitions), display.Bytes(r.Bytes), r.state()})
 	}
 	return out
 }
@@ -43,7 +63,9 @@ func list(a *shell.App, read ReadSettings) *cobra.Command {
 		Use: "list [URL]", Short: "List the restore points in an object store",
 		Args: shell.ArgCount(0, 1, "the URL of the store"),
 		Long: "List the restore points of each backup series in a store, newest first. A series is the backup of\n" +
-			"one cluster. The exit code is 4 if a listed point's entry is unreadable.\n\n" + storeHelp,
+			"one cluster. A point is partial if partitions were offline or unreadable. It is damaged if it needs\n" +
+			"a missing, corrupt or archived object. The exit code is 4 if a listed point is damaged or unreadable.\n\n" +
+			storeHelp,
 		Example: "  troupe backup list file:///mnt/backup\n  troupe backup list --config server.properties --limit 0",
 	}
 	store := addStoreFlags(cmd, read)
@@ -100,19 +122,30 @@ func (l *listing) read(only string, then func(error)) {
 
 func (l *listing) readSeries(s backup.Series, done func(error)) {
 	l.reader.Points(s.Name, l.limit, func(points []backup.Listed, err error) {
-		for _, p := range points {
-			l.rows = append(l.rows,
-				pointRow{s.Name, p.Point, p.Time, p.Topics, p.Partitions, p.Bytes, display.ErrorText(p.Err)})
-			if l.damage == nil {
-				l.damage = p.Err
-			}
-		}
 		if len(points) == 0 {
 			l.notes = append(l.notes, fmt.Sprintf("series %s has no restore point yet", s.Name))
 		} else if points[len(points)-1].Point > s.Oldest.Point && len(points) == l.limit {
 			l.notes = append(l.notes, fmt.Sprintf("series %s goes back to point %d (%s); --limit 0 lists all",
 				s.Name, s.Oldest.Point, backup.FormatTime(s.Oldest.Time)))
 		}
-		done(err)
+		if len(points) == 0 {
+			done(err)
+			return
+		}
+		l.reader.Audit(s.Name, points[len(points)-1].Point, points[0].Point, func(failed map[int64]error, err error) {
+			for _, p := range points {
+				l.add(s.Name, p, failed[p.Point])
+			}
+			done(err)
+		})
 	})
+}
+
+func (l *listing) add(series string, p backup.Listed, damage error) {
+	l.rows = append(l.rows, pointRow{
+		Series: series, Point: p.Point, Time: p.Time, Topics: p.Topics, Partitions: p.Partitions, Bytes: p.Bytes,
+		Error: display.ErrorText(p.Err), Damage: display.ErrorText(damage),
+		Omitted: *cmp.Or(p.Omitted, &backup.Omissions{}),
+	})
+	l.damage = cmp.Or(l.damage, p.Err, damage)
 }

@@ -184,6 +184,9 @@ func enabledRows(r admin.BackupReport) [][]string {
 		out = append(out, []string{"pin", fmt.Sprintf("point %d for restore %s, until %s",
 			p.Point, p.Restore, backup.FormatTime(p.Expires))})
 	}
+	if len(r.Damaged) > 0 {
+		out = append(out, []string{"damaged points", r.Damaged.String()})
+	}
 	if len(r.Omitted.Excluded) > 0 {
 		out = append(out, []string{"excluded", groupList(r.Omitted.Excluded)})
 	}

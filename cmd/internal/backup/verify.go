@@ -18,7 +18,7 @@ func verify(a *shell.App, read ReadSettings) *cobra.Command {
 		Args: shell.ArgCount(0, 1, "the URL of the store"),
 		Long: "Download every object of a restore point (by default the latest), check all checksums, decrypt its\n" +
 			"metadata, and decode its group positions. Nothing is written. The exit code is 4 if an object is\n" +
-			"missing or corrupt; the output names it and its offsets.\n\n" + storeHelp,
+			"missing, corrupt or archived, or the point is partial; the output names the offsets.\n\n" + storeHelp,
 		Example: "  troupe backup verify --config server.properties\n" +
 			"  troupe backup verify s3://backups/prod --config server.properties --at 2h",
 	}

@@ -34,6 +34,9 @@ func (p *planner) checkOmissions(done func(error)) {
 		p.Omitted.Excluded = all.Excluded
 		p.warn("%s has left out these topics: %s", config.BackupExclude, strings.Join(all.Excluded, ", "))
 	}
+	if len(p.source.Damaged) > 0 {
+		p.warn("the cluster has found damage in the restore points %v: see 'troupe backup list'", p.source.Damaged)
+	}
 	switch {
 	case len(p.Omitted.Lacking) == 0:
 		done(nil)

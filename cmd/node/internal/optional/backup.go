@@ -34,7 +34,9 @@ func (b *Backups) Start(tiered *Tiered) (err error) {
 		Node: b.Node, Table: b.Table, URL: s.BackupURL(), Keys: s.BackupKeys(), Limits: tiered.limits,
 		Interval: s.Duration("backup.interval.ms"), Retention: s.Duration("backup.retention.ms"),
 		Metadata: b.metadata, Kind: b.topicKinds(), Reads: restore.Reads, Committing: txn.Committing,
-		Remember: b.rememberSeries, Secret: b.IsSecret, Producer: producerOf,
+		Remember: func(text string) { b.setFinding(config.BackupSeries, text) },
+		SetAlarm: func(text string) { b.setFinding(config.BackupDamage, text) },
+		Secret:   b.IsSecret, Producer: producerOf,
 		Reach: func(node protocol.NodeID) actors.PID { return b.Reach(node, protocol.BackupsRouter) },
 		Uploads: func() (int, int64) {
 			u := tiered.uploads()
@@ -58,9 +60,12 @@ func producerOf(transaction []byte) int64 {
 	return v.ProducerID
 }
 
-func (b *Backups) rememberSeries(text string) {
-	set := protocol.AlterOp{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: config.BackupSeries,
-		Value: text}}
+// setFinding sets a cluster-wide setting, or deletes it if the text is empty.
+func (b *Backups) setFinding(key, text string) {
+	set := protocol.AlterOp{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: key, Value: text}}
+	if text == "" {
+		set.Op = protocol.ConfigDelete
+	}
 	if to := b.Controller(); !to.IsZero() {
 		b.System.Ask(to, &protocol.AlterConfigs{
 			Resources: []protocol.AlterResource{{Type: protocol.ResourceBroker, Ops: []protocol.AlterOp{set}}},
@@ -93,6 +98,7 @@ func (b *Backups) metadata() backup.Metadata {
 	}
 	img, values := b.Images.Load(), b.Images.Broker().Values()
 	series, _ := config.Find(img.DefaultBrokerConfig(), config.BackupSeries)
+	alarm, _ := config.Find(img.DefaultBrokerConfig(), config.BackupDamage)
 	restores := map[string]protocol.TopicID{}
 	for _, r := range img.Restores() {
 		if !r.OfCluster() && r.Phase != protocol.RestoreDone {
@@ -102,7 +108,7 @@ func (b *Backups) metadata() backup.Metadata {
 	return backup.Metadata{
 		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: b.Images.InTouch(),
 		Cluster: b.Cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
-		Includes: img.Includes, Live: liveNodes(img), Restores: restores, Remembered: series,
+		Includes: img.Includes, Live: liveNodes(img), Restores: restores, Remembered: series, Alarm: alarm,
 		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch,
 		Partitions: func(yield func(backup.Leadership) bool) {
 			for t := range img.EachTopic {

@@ -122,7 +122,7 @@ func (a *attempt) awaitMetadata(done func(error)) {
 
 func (a *attempt) flush(done func(error)) {
 	r := &request{Mark: -1, Flush: true, Offset: a.meta.Offset}
-	if f := a.currentFindings(); f != nil {
+	if f := a.auditOf(a.series.Name); f != nil {
 		r.Redo = f.redo
 	}
 	a.ask(r, a.config.Interval+uploadTimeout, done)
@@ -246,7 +246,7 @@ func (a *attempt) storeSettings(done func(error)) {
 	}
 	var data []byte
 	next := points.Sealed{Object: points.MetadataKey(a.header.Sequence, a.ctx.Rand())}
-	f := a.currentFindings()
+	f := a.auditOf(a.series.Name)
 	key := a.keys.Using(a.key)
 	a.root.Offload(func() error {
 		plain, err := a.encodeSettings()
@@ -280,6 +280,9 @@ func (a *attempt) write(done func(error)) {
 	if f := a.currentFindings(); f != nil && f.oldest.Point > a.header.Oldest.Point &&
 		f.oldest.Point <= a.header.Latest.Point {
 		a.header.Oldest = f.oldest
+	}
+	if f := a.auditOf(a.series.Name); f != nil && f.alarmed {
+		a.header.Damage = f.damage
 	}
 	var next *provenEntry
 	a.root.Offload(func() (err error) {
@@ -321,6 +324,7 @@ func (a *attempt) commit(next *provenEntry, done func(error)) {
 				a.lastPoint = next.Catalog
 			}
 			a.entryAt = a.ctx.Mono()
+			a.writeReceipt(next.Sequence, func(error) {}) // the next entry has another
 			done(nil)
 		case errors.Is(err, fs.ErrExist):
 			done(errors.New("another node has written to the backup"))
@@ -328,4 +332,12 @@ func (a *attempt) commit(next *provenEntry, done func(error)) {
 			done(storeError{err})
 		}
 	})
+}
+
+func (a *attempt) writeReceipt(sequence int64, done func(error)) {
+	if !a.extended {
+		done(nil)
+		return
+	}
+	a.series.Store.Upload(points.ReceiptKey(sequence), []byte("The catalog has this entry\n"), done)
 }

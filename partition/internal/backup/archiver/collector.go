@@ -2,7 +2,6 @@ package archiver
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -25,11 +24,7 @@ type findings struct {
 	// oldest is the restore point that the next entry should have as its oldest.
 	oldest points.Ref
 	pins   []points.Pin
-	// These say what the latest catalog lacks: objects of logs (see request.Redo), its metadata object, or entries.
-	redo     map[string]int64
-	settings string
-	entries  bool
-	err      error
+	err    error
 	// exposed are the secret topics that a restore point has in clear.
 	exposed []string
 }
@@ -37,7 +32,6 @@ type findings struct {
 // collector makes passes over all objects of the series.
 type collector struct {
 	task
-	scrubber
 	busy   bool          // Invariant: one pass runs while it is set, and none otherwise.
 	nextAt time.Duration // monotonic
 }
@@ -52,28 +46,16 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 		c.findings.Store(nil)
 		return
 	}
-	if c.suspects == nil {
-		c.suspects = map[protocol.TopicPartition]bool{}
-	}
-	if c.noteRestores(c.config.Metadata().Restores, w.catalog) {
-		c.nextAt = 0
-	}
 	if w.catalog.Latest.Point == 0 || was != nil && was.series == w.series && ctx.Mono() < c.nextAt {
 		return
 	}
 	c.busy = true
-	p := &sweep{Series: Open(c.root, w.series), keys: c.keys, latest: w.catalog, now: ctx.Now().UnixMilli()}
-	p.findings = findings{series: w.series, redo: map[string]int64{}}
+	p := &sweep{Series: Open(c.root, w.series), latest: w.catalog, now: ctx.Now().UnixMilli()}
+	p.findings = findings{series: w.series}
 	p.encrypts = c.config.encrypts
-	every := max(c.config.Interval, min(c.config.Retention/10, passEveryMax))
-	scrub := func(done func(error)) { c.scrub(p, every, ctx.Rand(), done) }
-	p.run(c.config.Retention, scrub, func(err error) {
+	p.run(c.config.Retention, func(err error) {
 		if err != nil {
-			err = fmt.Errorf("cannot check or expire restore points: %w", err)
-		}
-		p.err = cmp.Or(p.damage, err)
-		if p.err != nil {
-			every = min(every, 5*c.config.Interval)
+			p.err = fmt.Errorf("cannot expire restore points: %w", err)
 			if was == nil || was.err == nil {
 				ctx.Logger().Error("the backup has a problem", "error", p.err)
 			}
@@ -83,59 +65,41 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 		}
 		c.findings.Store(new(p.findings))
 		c.busy = false
-		c.nextAt = ctx.Mono() + every
+		c.nextAt = ctx.Mono() + c.passEvery(err != nil)
 	})
+}
+
+// passEvery is the pause of the collector and the auditor.
+func (s *Service) passEvery(problem bool) time.Duration {
+	every := max(s.config.Interval, min(s.config.Retention/10, passEveryMax))
+	if problem {
+		return min(every, 5*s.config.Interval)
+	}
+	return every
 }
 
 // sweep is one pass.
 type sweep struct {
 	Series
 	findings
-	keys     points.Keys
 	encrypts func(topic string) bool
 	now      int64
-	// latest is checked for missing objects. What first does not reach is garbage, if its ticket is below the floor.
+	// What first does not reach is garbage, if its ticket is below the floor.
 	// Invariant: first is nil, or no later than the oldest restore point and every pinned one.
 	latest, first *points.Catalog
 	listedPins    []points.Pin // also the expired ones
-	damage        error
 }
 
-func (s *sweep) run(retention time.Duration, scrub func(func(error)), then func(error)) {
-	var blocked error // keeps garbage from being found, but not missing objects
-	bucket.Steps(func(err error) { then(cmp.Or(err, blocked)) },
-		func(done func(error)) {
-			s.Load(nil, s.latest.Sequence, func(_ *points.Catalog, err error) {
-				s.entries = IsDamage(err)
-				if s.entries {
-					s.noteDamage(err)
-				}
-				done(err)
-			})
-		},
+// run leaves damage to the auditor. No garbage is found while the first catalog is damaged.
+func (s *sweep) run(retention time.Duration, then func(error)) {
+	bucket.Steps(then,
 		func(done func(error)) {
 			s.Search(s.latest.Header, s.now-retention.Milliseconds(), func(oldest points.Ref, err error) {
 				s.oldest = oldest
-				if IsDamage(err) {
-					err = nil
-				}
-				done(err)
+				done(exceptDamage(err))
 			})
 		},
-		func(done func(error)) {
-			s.loadFirst(func(err error) {
-				if IsDamage(err) {
-					blocked, err = err, nil
-				}
-				done(err)
-			})
-		},
-		s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.checkKeys, s.findExposed, s.sweepEntries, scrub)
-}
-
-func (s *sweep) noteDamage(err error) {
-	s.damage = cmp.Or(s.damage,
-		fmt.Errorf("restore points are corrupt or incomplete; the next one will be intact: %w", err))
+		s.loadFirst, s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.findExposed, s.sweepReceipts, s.sweepEntries)
 }
 
 // loadFirst loads the oldest catalog that must stay. A restore creates its pin and then checks that its point has not
@@ -159,7 +123,7 @@ func (s *sweep) loadFirst(done func(error)) {
 		}
 		s.Load(nil, first, func(c *points.Catalog, err error) {
 			s.first = c
-			s.remove(expired, nil, func(failure error) { done(cmp.Or(failure, err)) })
+			s.remove(expired, nil, func(failure error) { done(cmp.Or(failure, exceptDamage(err))) })
 		})
 	})
 }
@@ -168,7 +132,7 @@ func (s *sweep) settled(ticket int64) bool { return s.first != nil && ticket < s
 
 // sweepShared needs only the roots, because pages never refer to shared objects.
 func (s *sweep) sweepShared(done func(error)) {
-	kept, sizes := map[string]bool{}, map[string]int64{}
+	kept := map[string]bool{}
 	if s.first != nil {
 		for _, l := range s.first.Logs() {
 			for _, e := range l.Extents {
@@ -181,69 +145,16 @@ func (s *sweep) sweepShared(done func(error)) {
 		for _, o := range objects {
 			if stored, ok := tiering.ParseKey(o.Key); ok && s.settled(stored.Ticket.Number) && !kept[stored.Object] {
 				garbage = append(garbage, o.Key)
-			} else {
-				sizes[o.Key] = o.Size
 			}
 		}
 		s.remove(garbage, nil, next)
-	}, func(err error) {
-		for _, l := range s.latest.Logs() {
-			for _, e := range l.Extents {
-				if e.Shared && err == nil {
-					s.checkSize(l, e, sizes)
-				}
-			}
-		}
-		done(err)
-	})
-}
-
-func (s *sweep) checkSize(l *points.Log, e tiering.Extent, sizes map[string]int64) {
-	if err := s.CheckSize(l, e, sizes); err != nil {
-		s.redo[l.Partition.String()] = s.latest.Sequence
-		s.noteDamage(err)
-	}
-}
-
-// CheckSize fails unless the object of an extent is among some that were listed, and is long enough.
-func (s Series) CheckSize(l *points.Log, e tiering.Extent, sizes map[string]int64) error {
-	key := e.Key(l.Partition)
-	switch size, ok := sizes[key]; {
-	case !ok:
-		return s.Named(key, ErrMissing)
-	case size < int64(e.Position)+int64(e.Size):
-		return s.Named(key, fmt.Errorf("%w: it has only %d bytes", tiering.ErrCorrupt, size))
-	}
-	return nil
-}
-
-func (s *sweep) sweepPartitions(done func(error)) {
-	s.EachPartition(s.latest.Logs(), func(p Listed, next func(error)) {
-		bucket.Steps(next,
-			func(done func(error)) { s.audit(s.latest.Log(p.Partition), p.Sizes, done) },
-			func(done func(error)) { s.collect(p, done) })
 	}, done)
 }
 
-func (s *sweep) audit(l *points.Log, sizes map[string]int64, done func(error)) {
-	if l == nil {
-		done(nil)
-		return
-	}
-	s.Walk(l, func(e tiering.Extent, failure error, next func(error)) {
-		if IsDamage(failure) {
-			s.redo[l.Partition.String()] = s.latest.Sequence
-			s.noteDamage(failure)
-			failure = nil
-		} else if !e.Shared {
-			s.checkSize(l, e, sizes)
-		}
-		next(failure)
-	}, done)
-}
+func (s *sweep) sweepPartitions(done func(error)) { s.EachPartition(s.collect, done) }
 
 func (s *sweep) collect(p Listed, done func(error)) {
-	garbage := slices.DeleteFunc(p.Keys(), func(key string) bool {
+	garbage := slices.DeleteFunc(p.Keys, func(key string) bool {
 		stored, _ := tiering.ParseKey(key)
 		return !s.settled(stored.Ticket.Number)
 	})
@@ -291,33 +202,17 @@ func (s *sweep) sweepMetadata(done func(error)) {
 			}
 		}
 		s.remove(garbage, nil, next)
-	}, func(err error) {
-		if err != nil {
-			done(err)
-			return
-		}
-		s.Settings(s.latest.Settings, s.keys, func(_ []byte, err error) {
-			if IsDamage(err) {
-				s.settings = s.latest.Settings.Object
-				s.noteDamage(err)
-			}
-			done(nil) // after a change of the key, the next point has another object
-		})
-	})
+	}, done)
 }
 
-// checkKeys reports a key that was removed before its restore points have expired.
-func (s *sweep) checkKeys(done func(error)) {
-	if s.first == nil {
-		done(nil)
-		return
-	}
-	s.Settings(s.first.Settings, s.keys, func(_ []byte, err error) {
-		if errors.Is(err, points.ErrKey) {
-			s.damage = cmp.Or(s.damage, fmt.Errorf(
-				"the oldest restore points cannot be restored; add their key after a comma until they expire: %w", err))
+// sweepReceipts keeps the last one.
+func (s *sweep) sweepReceipts(done func(error)) {
+	s.receipts(func(all []int64, err error) {
+		var keys []string
+		for _, sequence := range all[:max(len(all)-1, 0)] {
+			keys = append(keys, points.ReceiptKey(sequence))
 		}
-		done(nil)
+		s.remove(keys, nil, func(failure error) { done(cmp.Or(err, failure)) })
 	})
 }
 

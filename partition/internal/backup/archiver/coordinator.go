@@ -32,8 +32,8 @@ type coordinator struct {
 	checked bool // the store has passed its access check
 	// foreignSince is when the metadata was first seen to lack the position of a series. It is monotonic.
 	foreignSince time.Duration
-	// doubted is the last findings whose damage to the entries was acted on.
-	doubted *findings
+	// doubted is the last audit whose damage to the entries was acted on.
+	doubted *audited
 	// lost says that the store lacks the series that the cluster remembers.
 	lost error
 	// key is the ID of the key that encrypts. rotation says why that is not the first one.
@@ -151,6 +151,9 @@ func (c *coordinator) report() report {
 		if f.err != nil {
 			r.Problem = f.err.Error()
 		}
+	}
+	if c.catalog != nil {
+		c.reportDamage(&r)
 	}
 	c.reportOmissions(&r)
 	if c.lost != nil {

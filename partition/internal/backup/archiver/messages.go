@@ -20,7 +20,7 @@ type request struct {
 	// Flush has the records up to the last mark uploaded, for an entry whose metadata has Offset.
 	Flush  bool
 	Offset int64
-	// Redo has the partitions that lack an object, and the sequence of the catalog in which they do.
+	// Redo has the partitions that lack an object, and Began of the log that does.
 	Redo map[string]int64 `json:",omitempty"`
 	// ListKeys only asks for response.Keys. An earlier release takes it for the end of an attempt.
 	ListKeys bool `json:",omitempty"`
@@ -43,8 +43,9 @@ type report struct {
 	Failure, Problem string
 	Warning          string `json:",omitempty"`
 	// Exclude is the coordinator's backup.exclude.topics, which all agents apply.
-	Exclude []string         `json:",omitempty"`
-	Omitted status.Omissions `json:",omitzero"`
+	Exclude []string           `json:",omitempty"`
+	Omitted status.Omissions   `json:",omitzero"`
+	Damaged status.PointRanges `json:",omitempty"`
 }
 
 // base is the last entry. It is zero if that is not known.

@@ -37,6 +37,8 @@ type Config struct {
 	Metadata func() Metadata
 	// Remember asks for Metadata.Remembered to be set. It is called again until that has happened.
 	Remember func(string)
+	// SetAlarm does the same for Metadata.Alarm. It is needed with Metadata.Extended.
+	SetAlarm func(string)
 	// Reach returns the agent of another node. It is zero without a link.
 	Reach func(protocol.NodeID) actors.PID
 	Kind  func(topic string) points.Kind
@@ -73,6 +75,8 @@ type Metadata struct {
 
 	// Extended says that the feature level allows partial points, exclusions and the record of damage.
 	Extended bool
+	// Alarm is backup.damage.
+	Alarm string
 	// Exclude is backup.exclude.topics.
 	Exclude []string
 	// SettingsWithout replaces Settings if Extended is set.
@@ -111,6 +115,7 @@ type Service struct {
 	stopped  atomic.Pointer[error]
 	latest   atomic.Pointer[written]  // by the coordinator; nil on other nodes
 	findings atomic.Pointer[findings] // by the collector
+	audited  atomic.Pointer[audited]  // by the auditor
 }
 
 // Start spawns the actors. They wait until the metadata is ready.
@@ -131,6 +136,7 @@ func Start(system *actors.System, c Config) (*Service, error) {
 	for _, spec := range []actors.Spec{
 		{Name: "backup-coordinator", New: s.newCoordinator},
 		{Name: "backup-collector", New: func() actors.Actor { return &collector{task: task{Service: s}} }},
+		{Name: "backup-auditor", New: func() actors.Actor { return &auditor{task: task{Service: s}} }},
 	} {
 		if _, err := system.Spawn(spec); err != nil {
 			return nil, err
@@ -207,6 +213,7 @@ func (s *Service) Status() Status {
 	}
 	meta := s.config.Metadata()
 	out.Warning = s.warning(meta, r)
+	out.Damaged = r.Damaged
 	out.Omitted = r.Omitted
 	if out.Retention == math.MaxInt64 {
 		out.Retention = -1
@@ -223,7 +230,7 @@ func (s *Service) Status() Status {
 		out.Problem = fmt.Sprintf("%s %v: %s", what, limit,
 			cmp.Or(r.Failure, "check the object store, the clocks, and that every node has backup.enable=true"))
 	default:
-		out.Problem = r.Problem
+		out.Problem = joinTexts(r.Problem, alarmProblem(meta))
 	}
 	out.Age = max(out.Age, 0)
 	return out
@@ -234,6 +241,10 @@ func (s *Service) warning(meta Metadata, r *report) string {
 	if f := s.findings.Load(); f != nil {
 		all = append(all, f.warning())
 	}
+	return joinTexts(all...)
+}
+
+func joinTexts(all ...string) string {
 	return strings.Join(slices.DeleteFunc(all, func(text string) bool { return text == "" }), "; ")
 }
 

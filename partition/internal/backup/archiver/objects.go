@@ -1,9 +1,6 @@
 package archiver
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
@@ -11,25 +8,20 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
-// Listed is the objects that belong to one partition, with their sizes by key.
+// Listed is the objects that belong to one partition.
 type Listed struct {
 	Partition protocol.TopicPartition
-	Sizes     map[string]int64
+	Keys      []string
 }
 
-// Keys returns them in order.
-func (l Listed) Keys() []string { return slices.Sorted(maps.Keys(l.Sizes)) }
-
-// EachPartition lists the objects of all partitions. visit is also called for each of some logs that has none.
-func (s Series) EachPartition(logs []*points.Log, visit func(Listed, func(error)), then func(error)) {
+// EachPartition lists the objects of all partitions.
+func (s Series) EachPartition(visit func(Listed, func(error)), then func(error)) {
 	var open Listed
-	visited := map[protocol.TopicPartition]bool{}
 	flush := func(done func(error)) {
-		if open.Sizes == nil {
+		if open.Keys == nil {
 			done(nil)
 			return
 		}
-		visited[open.Partition] = true
 		visit(open, done)
 	}
 	add := func(o env.Object, done func(error)) {
@@ -37,12 +29,12 @@ func (s Series) EachPartition(logs []*points.Log, visit func(Listed, func(error)
 		switch {
 		case !ours:
 			done(nil)
-		case open.Sizes != nil && stored.Partition == open.Partition:
-			open.Sizes[o.Key] = o.Size
+		case open.Keys != nil && stored.Partition == open.Partition:
+			open.Keys = append(open.Keys, o.Key)
 			done(nil)
 		default:
 			flush(func(err error) {
-				open = Listed{stored.Partition, map[string]int64{o.Key: o.Size}}
+				open = Listed{stored.Partition, []string{o.Key}}
 				done(err)
 			})
 		}
@@ -53,14 +45,7 @@ func (s Series) EachPartition(logs []*points.Log, visit func(Listed, func(error)
 				bucket.Each(len(objects), 1, func(i int, done func(error)) { add(objects[i], done) }, next)
 			}, done)
 		},
-		flush,
-		func(done func(error)) {
-			rest := slices.DeleteFunc(slices.Clone(logs), func(l *points.Log) bool { return visited[l.Partition] })
-			bucket.Each(len(rest), 1, func(i int, next func(error)) {
-				visit(Listed{Partition: rest[i].Partition},
-					next)
-			}, done)
-		})
+		flush)
 }
 
 // Settings downloads and decrypts the metadata of a restore point.

@@ -18,7 +18,7 @@ import (
 
 // open brings the catalog up to date.
 func (a *attempt) open(done func(error)) {
-	if f := a.currentFindings(); f != nil && f.entries && f != a.doubted {
+	if f := a.auditOf(a.series.Name); f != nil && f.entries && f != a.doubted {
 		a.catalog = nil
 		a.doubted = f
 	}
@@ -33,17 +33,32 @@ func (a *attempt) open(done func(error)) {
 			done(storeError{err})
 		case n == known.Sequence-known.Snapshot+1 && all[n-1] == known.Sequence:
 			done(nil)
+		case n == 0 || all[n-1] < known.Sequence:
+			a.noteRollback(known.Sequence, done)
 		default:
 			a.discover(done)
 		}
 	})
 }
 
+// noteRollback keeps a series from being continued if the store has gone back to an earlier state of it.
+func (a *attempt) noteRollback(sequence int64, done func(error)) {
+	bucket.Steps(done, func(done func(error)) {
+		a.series.Sequences(0, func(all []int64, err error) {
+			if err != nil || len(all) == 0 {
+				done(ofStore(err))
+				return
+			}
+			a.writeReceipt(sequence, func(err error) { done(ofStore(err)) })
+		})
+	}, a.discover)
+}
+
 // discover chooses among the cluster's series.
 func (a *attempt) discover(done func(error)) {
 	var found []candidate
 	highest := 0
-	if number, own := points.SeriesNumber(a.meta.Cluster, a.remembered(a.meta)); own {
+	if number, own := points.SeriesNumber(a.meta.Cluster, remembered(a.meta).series); own {
 		highest = number // the name of a lost series is not used again
 	}
 	ListSeries(a.root, func(names []string, err error) {

@@ -28,10 +28,7 @@ func (a *attempt) loadLastPoint(done func(error)) {
 		for _, l := range a.lastOmitted().Lacking {
 			a.lacked[protocol.NamedPartition{Topic: l.Topic, Partition: l.Partition}] = l
 		}
-		if IsDamage(err) { // the auditor reports it
-			err = nil
-		}
-		done(ofStore(err))
+		done(ofStore(exceptDamage(err))) // the auditor reports damage
 	}
 	switch latest := a.catalog.Latest; {
 	case latest.Point == 0:
@@ -55,7 +52,7 @@ func (c *coordinator) lastOmitted() status.Omissions {
 func (c *coordinator) reportOmissions(r *report) {
 	o := c.lastOmitted()
 	if len(o.Lacking) > 0 {
-		r.Problem = cmp.Or(r.Problem, "the last restore point is partial: "+o.Summary())
+		r.Problem = joinTexts(r.Problem, "the last restore point is partial: "+o.Summary())
 	}
 	o.Lacking = o.Lacking[:min(len(o.Lacking), omissionsReported)]
 	o.Excluded = o.Excluded[:min(len(o.Excluded), omissionsReported)]

@@ -49,7 +49,8 @@ func ListSeries(root bucket.Client, then func([]string, error)) {
 // IsDamage reports whether an error is about an object, and not about the access to the store.
 func IsDamage(err error) bool {
 	kind := bucket.KindOf(err)
-	return err != nil && (kind == bucket.Corrupt || kind == bucket.Missing || errors.Is(err, tiering.ErrBrokenChain))
+	return err != nil && (kind == bucket.Corrupt || kind == bucket.Missing || errors.Is(err, tiering.ErrBrokenChain) ||
+		errors.Is(err, env.ErrArchived))
 }
 
 // Named makes an error name its object.
@@ -90,14 +91,18 @@ func (s Series) Each(prefix, after string, visit func([]env.Object, func(error))
 
 // Sequences lists those of the entries from one on.
 func (s Series) Sequences(from int64, then func([]int64, error)) {
-	var all []int64
 	after := ""
 	if from > 0 {
 		after = tiering.EntryKey(from - 1)
 	}
-	s.Each(tiering.CatalogPrefix, after, func(objects []env.Object, next func(error)) {
+	s.numbered(tiering.CatalogPrefix, after, tiering.ParseEntryKey, then)
+}
+
+func (s Series) numbered(prefix, after string, parse func(key string) (int64, bool), then func([]int64, error)) {
+	var all []int64
+	s.Each(prefix, after, func(objects []env.Object, next func(error)) {
 		for _, o := range objects {
-			if sequence, ok := tiering.ParseEntryKey(o.Key); ok {
+			if sequence, ok := parse(o.Key); ok {
 				all = append(all, sequence)
 			}
 		}
@@ -123,13 +128,33 @@ func (s Series) Entry(sequence int64, then func(*points.Entry, error)) {
 
 // Last downloads the last entry. It is nil if there is none.
 func (s Series) Last(then func(*points.Entry, error)) {
-	s.Sequences(0, func(all []int64, err error) {
+	s.Written(func(all []int64, err error) {
 		if err != nil || len(all) == 0 {
 			then(nil, err)
 			return
 		}
 		s.Entry(all[len(all)-1], then)
 	})
+}
+
+// Written lists the sequences of all entries. It ends with the last that has a receipt, even if that entry is missing.
+func (s Series) Written(then func([]int64, error)) {
+	s.receipts(func(receipts []int64, err error) {
+		if err != nil {
+			then(nil, err)
+			return
+		}
+		s.Sequences(0, func(all []int64, err error) {
+			if n := len(receipts); n > 0 && (len(all) == 0 || all[len(all)-1] < receipts[n-1]) {
+				all = append(all, receipts[n-1])
+			}
+			then(all, err)
+		})
+	})
+}
+
+func (s Series) receipts(then func([]int64, error)) {
+	s.numbered(points.ReceiptsPrefix, "", points.ParseReceiptKey, then)
 }
 
 // Load returns the catalog after an entry. known, which may be nil, saves downloads if it is a little earlier.

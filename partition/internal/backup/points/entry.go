@@ -32,6 +32,8 @@ type Header struct {
 	Topics     int   `json:"topics"`
 	Partitions int   `json:"partitions"`
 	Bytes      int64 `json:"bytes"`
+	// Damage is what the last audit has found, or nil. It needs feature level 5.
+	Damage *Damage `json:"damage,omitempty"`
 }
 
 // Ref names a restore point by the sequence of its entry, which is never 0. It has nothing from after Time.

@@ -13,6 +13,8 @@ import (
 const (
 	Root           = "backups/"
 	MetadataPrefix = "metadata/"
+	// ReceiptsPrefix sorts first, so that a copy in the order of the keys has the entry of each receipt.
+	ReceiptsPrefix = "acks/"
 	PinsPrefix     = status.PinsPrefix
 )
 
@@ -55,4 +57,14 @@ func MetadataTicket(key string) (ticket int64, ok bool) {
 	digits, _, _ := strings.Cut(strings.TrimPrefix(key, MetadataPrefix), "-")
 	ticket, err := strconv.ParseInt(digits, 10, 64)
 	return ticket, err == nil && len(digits) == 20
+}
+
+// ReceiptKey names the object which says that an entry was written. Without it, a series that has lost its last entries
+// would look intact.
+func ReceiptKey(sequence int64) string { return fmt.Sprintf("%s%020d", ReceiptsPrefix, sequence) }
+
+// ParseReceiptKey is the inverse of ReceiptKey.
+func ParseReceiptKey(key string) (sequence int64, ok bool) {
+	sequence, err := strconv.ParseInt(strings.TrimPrefix(key, ReceiptsPrefix), 10, 64)
+	return sequence, err == nil && key == ReceiptKey(sequence)
 }

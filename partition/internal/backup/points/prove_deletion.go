@@ -62,6 +62,9 @@ func (e Evidence) proveOld(key string) error {
 		}
 		return nil
 	}
+	if _, ok := ParseReceiptKey(key); ok {
+		return nil // no restore needs it
+	}
 	if e.First == nil || e.First.Sequence > e.Oldest.Point {
 		return fmt.Errorf("restore point %d is retained", e.Oldest.Point)
 	}
