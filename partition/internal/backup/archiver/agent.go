@@ -47,8 +47,9 @@ type agent struct {
 	series  Series
 	catalog *points.Catalog // nil until one is loaded
 	// Invariant: the basis of each draft is its log in catalog.
-	drafts map[protocol.TopicPartition]*draft
-	last   protocol.TopicPartition // large backlogs take turns
+	drafts  map[protocol.TopicPartition]*draft
+	discard bool                    // the next round drops them
+	last    protocol.TopicPartition // large backlogs take turns
 
 	session  *session // nil outside an attempt
 	scans    map[protocol.TopicPartition]*scan
@@ -141,6 +142,7 @@ func (a *agent) serve(m *protocol.BackupStep) {
 	switch meta := a.config.Metadata(); {
 	case r.ends():
 		a.due = true
+		a.discard = a.discard || r.Discard
 		a.respond(m, &response{}, nil)
 	case !meta.Ready || !meta.InTouch:
 		a.respond(m, nil, errors.New("it is starting, or cannot reach the controller"))
@@ -214,6 +216,10 @@ func ofStore(err error) error {
 // round uploads what is due: for a session everything up to its last mark, otherwise whole chunks.
 func (a *agent) round(s *session) {
 	a.phase = following
+	if a.discard {
+		a.drafts = nil
+		a.discard = false
+	}
 	var p *plan
 	bucket.Steps(func(err error) { a.endRound(s, p, err) },
 		a.follow,

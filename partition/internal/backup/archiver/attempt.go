@@ -55,6 +55,9 @@ type attempt struct {
 	lacked   map[protocol.NamedPartition]status.Lack   // by the last point
 	failing  map[protocol.TopicPartition]time.Duration // the next failingSince
 	stuck    map[int64]bool                            // see response.Stuck
+	// uploads are the keys of the new objects of other nodes. discard says that one is not in the store.
+	uploads map[protocol.NodeID][]string
+	discard bool
 
 	outcome outcome
 	// Invariant: point is set exactly when the outcome is consistent.
@@ -134,6 +137,7 @@ func (a *attempt) resolve(done func(error)) {
 		offers := map[protocol.NodeID]map[string]*offer{}
 		a.header.Floor = a.header.Sequence
 		a.outcome = resolving
+		a.uploads = map[protocol.NodeID][]string{}
 		a.stuck = map[int64]bool{}
 		for node, r := range a.responses {
 			offers[node] = make(map[string]*offer, len(r.Logs))
@@ -190,6 +194,7 @@ func (a *attempt) accept(p Partition, o *offer) (err error) {
 		if l, err = a.catalog.Changed(*o.Change); err != nil {
 			return fmt.Errorf("node %d: %w", p.Leader, err)
 		}
+		a.noteUploads(p.Leader, l)
 	}
 	seen := points.Seen{Log: l, Window: o.Window}
 	switch {

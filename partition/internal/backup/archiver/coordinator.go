@@ -75,6 +75,7 @@ func (c *coordinator) Receive(ctx *actors.Context, msg any) {
 		c.failingSince = nil
 		c.failure = nil
 		c.nextAt = 0
+		c.entryAt = 0
 		c.backoff = 0
 		c.latest.Store(nil)
 	case ctx.Mono() >= c.nextAt:
@@ -94,10 +95,10 @@ func (c *coordinator) begin(meta Metadata) {
 		return func(done func(error)) { a.ask(&request{Mark: mark, Settle: settle}, c.stepTimeout(), done) }
 	}
 	bucket.Steps(func(err error) { c.end(a, err) },
-		a.check, a.open, a.remember, a.loadLastPoint, a.checkLeaders, a.agreeOnKey,
+		a.check, a.open, a.awaitAudit, a.remember, a.loadLastPoint, a.checkLeaders, a.agreeOnKey,
 		mark(points.MarkFirst, false), mark(points.MarkPlain, true), mark(points.MarkSeed, false),
 		mark(points.MarkLimit, false), mark(-1, true), mark(points.MarkLast, false),
-		a.awaitMetadata, a.flush, a.resolve, a.storeSettings, a.write)
+		a.awaitMetadata, a.flush, a.resolve, a.confirmUploads, a.storeSettings, a.write)
 }
 
 func (c *coordinator) end(a *attempt, err error) {
@@ -126,7 +127,7 @@ func (c *coordinator) end(a *attempt, err error) {
 	if c.catalog != nil {
 		c.latest.Store(&written{c.series.Name, c.catalog})
 	}
-	body := encode(&request{Mark: -1, Report: c.report()})
+	body := encode(&request{Mark: -1, Report: c.report(), Discard: a.discard})
 	for _, node := range c.config.Metadata().Live {
 		if to := c.reach(node); !to.IsZero() {
 			c.system.Ask(to, &protocol.BackupStep{Body: body}, c.stepTimeout(), func(any, error) {})

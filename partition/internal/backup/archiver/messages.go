@@ -26,6 +26,8 @@ type request struct {
 	ListKeys bool `json:",omitempty"`
 	// Report alone, without any of the above, ends the attempt.
 	Report report
+	// Discard, at the end of an attempt, has the agents drop their drafts: the store lacks an object of one.
+	Discard bool `json:",omitempty"`
 }
 
 func (r *request) ends() bool { return r.Mark < 0 && !r.Settle && !r.Flush }
