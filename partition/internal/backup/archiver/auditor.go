@@ -116,8 +116,9 @@ func (a *auditor) share(bytes int64) uint64 {
 func (a *auditor) begin(w *written) {
 	a.busy = true
 	series, began := Open(a.root, w.series), a.ctx.Mono()
-	r := &audited{series: w.series, oldest: w.catalog.Oldest.Point, damage: a.knownDamage(w.series, w.catalog)}
-	audit := &Audit{Inventory: NewInventory(series, r.damage), Keys: a.keys}
+	known := a.knownDamage(w.series, w.catalog)
+	r := &audited{series: w.series, oldest: w.catalog.Oldest.Point, damage: known}
+	audit := &Audit{Inventory: NewInventory(series, known), Keys: a.keys}
 	audit.download = func(l *points.Log, key string) bool {
 		position := (hashOf(key)%hashSpace + hashSpace - a.cursor) % hashSpace
 		return position < a.share(audit.bytes) || a.suspects[l.Partition.Topic]
@@ -130,10 +131,10 @@ func (a *auditor) begin(w *written) {
 		} else {
 			r.err = fmt.Errorf("cannot check the restore points: %w", err)
 		}
-		// A long history takes at most a fifth of the time.
-		a.pause = max(a.passEvery(r.err != nil || r.damage != nil), min(4*(a.ctx.Mono()-began), 24*time.Hour))
-		if err != nil {
-			a.pause = a.passEvery(true)
+		alarmed := r.damage.Exceeds(known) || r.damage != nil && a.config.Metadata().Alarm != ""
+		a.pause = a.passEvery(r.err != nil || alarmed)
+		if err == nil { // a long history takes at most a fifth of the time
+			a.pause = max(a.pause, 4*(a.ctx.Mono()-began))
 		}
 		a.nextAt = a.ctx.Mono() + a.pause
 		a.busy = false
