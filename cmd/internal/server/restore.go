@@ -110,6 +110,9 @@ func Restore(a *shell.App) *cobra.Command {
 			return nil, problem.Usage("add --dry-run", "--output is the format of a dry run")
 		}
 		settings, err := o.readFirst()
+		if err != nil && *dry {
+			settings, err = o.readShared()
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -141,6 +144,7 @@ func StoreSettings(file string, flags []string) (*config.Broker, error) {
 		if secured, other := o.readFirst(); other == nil {
 			return secured, nil
 		}
+		return o.readStoreOnly(err)
 	}
 	return settings, err
 }
