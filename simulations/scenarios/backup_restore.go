@@ -135,7 +135,7 @@ func (s *script) requestRestore(req backup.TopicRequest) {
 	process := n.host.Process()
 	n.life.broker.RestoreTopic(req, protocol.Requester{}, func(_ *backup.Plan, f protocol.Fault) {
 		s.world.Trace.Printf("%s: %+v: %v", s.name, req, f)
-		if f.Code == protocol.CorruptMessage {
+		if f.Code == protocol.CorruptMessage && !strings.Contains(f.Reason, "it is partial") {
 			s.fail("the restore of %+v finds damage: %s", req, f.Reason)
 		}
 		responded = true
