@@ -42,6 +42,10 @@ type backupRun struct {
 	pace    time.Duration
 	skew    time.Duration // the most that a clock may be wrong
 	scripts []*script
+	// operation, unless nil, follows the faults while the workloads still run.
+	operation func()
+	// excludable are the topics that some node has been told to exclude.
+	excludable []string
 	// stopping ends the workloads.
 	stopping bool
 	// held is the node whose backup agent takes no step until heldUntil. holds counts those times.
@@ -60,7 +64,10 @@ type backupRun struct {
 // Backup checks every restore point of a run against what the clients did.
 func Backup(seed uint64, trace io.Writer) *Result {
 	return runBackup("backup", seed, trace, func(b *backupRun) {
-		b.underFaults(b.plan.Span, b.startWorkloads)
+		b.underFaults(b.plan.Span, func() {
+			b.planOperation()
+			b.startWorkloads()
+		})
 		b.awaitPoint()
 		if seed%8 == 0 {
 			b.awaitCollection()
@@ -91,6 +98,7 @@ func runBackup(name string, seed uint64, trace io.Writer, play func(*backupRun))
 	b.setUp()
 	play(b)
 	b.endScripts()
+	b.checkNoAlarm()
 	b.checkUnexpired()
 	for _, p := range b.points {
 		b.judge(p)
@@ -163,6 +171,7 @@ func (b *backupRun) setUp() {
 		}
 	}
 	ms := func(d time.Duration) string { return fmt.Sprint(d.Milliseconds()) }
+	fragile := b.world.Stream("coordinators").Chance(0.15)
 	for _, n := range b.nodes {
 		n.overrides = map[string]string{
 			"backup.enable": "true", "backup.encryption.key": backupKey, "backup.interval.ms": ms(b.interval),
@@ -170,6 +179,11 @@ func (b *backupRun) setUp() {
 			"log.cleaner.backoff.ms": "250", "log.retention.check.interval.ms": "400",
 			"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 			"broker.session.timeout.ms": "1000", "leader.recovery.timeout.ms": "300",
+		}
+		if fragile {
+			n.overrides["offsets.topic.replication.factor"] = "1"
+			n.overrides["transaction.state.log.replication.factor"] = "1"
+			n.overrides["transaction.state.log.min.isr"] = "1"
 		}
 		n.boot()
 	}
@@ -206,14 +220,17 @@ func (b *backupRun) underFaults(span time.Duration, start func()) {
 	start()
 	b.sleep(span)
 	m.heal()
+	if b.operation != nil {
+		b.operation()
+	}
 	b.stopping = true
 }
 
-// awaitPoint requires a restore point that was begun after this moment.
+// awaitPoint requires a complete restore point that was begun after this moment.
 func (b *backupRun) awaitPoint() {
 	now := b.world.Now()
 	b.await(func() error {
-		if n := len(b.points); n > 0 && b.points[n-1].after > now {
+		if n := len(b.points); n > 0 && b.points[n-1].after > now && len(b.points[n-1].Lacking) == 0 {
 			return nil
 		}
 		return fmt.Errorf("there is no new restore point: %s", b.describeBackups())

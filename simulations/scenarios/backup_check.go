@@ -2,8 +2,10 @@ package scenarios
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/offsets"
 )
 
@@ -27,7 +29,9 @@ type tableKey struct {
 
 // judge runs at the end, when the clients know the offsets of the records that were in flight at the point.
 func (b *backupRun) judge(p *restorePoint) {
-	b.judgeCopies(p)
+	if len(p.Lacking) == 0 {
+		b.judgeCopies(p)
+	}
 	if b.restore != nil && p.series != b.restore.Series {
 		return // it is one of the restored cluster
 	}
@@ -39,6 +43,10 @@ func (b *backupRun) judge(p *restorePoint) {
 	for _, t := range b.modelled {
 		for _, l := range t.logs {
 			switch has := p.logs[l.key] != nil; {
+			case slices.Contains(p.Excluded, t.name):
+				if has {
+					v.violate("has %v, which it excludes", l)
+				}
 			case has && t.deleted < p.after:
 				v.violate("has %v, which was deleted at %v", l, t.deleted)
 			case has:
@@ -97,7 +105,9 @@ func (v *verdict) findPosition(l *modelLog) {
 	}
 	in := v.point.logs[l.key]
 	stored, ok := v.point.positions[offsets.Key{Group: l.group, Topic: l.topic.name, Partition: l.key.Partition}]
-	if stored.Offset < in.start || stored.Offset > in.end {
+	behind := stored.Offset < in.start && v.point.lack(protocol.OffsetsTopic, 0) == nil
+	ahead := stored.Offset > in.end && v.point.lack(l.topic.name, l.key.Partition) == nil
+	if behind || ahead {
 		v.violate("has the offsets %d to %d of %v, and its group at %d", in.start, in.end, l, stored.Offset)
 	}
 	if !ok {
@@ -115,7 +125,7 @@ func (v *verdict) findPosition(l *modelLog) {
 func (v *verdict) checkLog(l *modelLog) {
 	in, least, most := v.point.logs[l.key], int64(0), int64(0)
 	for _, t := range l.trims {
-		if t.acked < v.point.after {
+		if t.acked < v.point.after && v.point.lack(l.topic.name, l.key.Partition) == nil {
 			least = max(least, t.offset)
 		}
 		if t.sent < v.point.before {
@@ -153,7 +163,8 @@ func (v *verdict) require(w *write, why string) {
 
 func (v *verdict) requireRecord(w *write, why string) {
 	in := v.point.logs[w.log.key]
-	if _, has := v.at[w]; has || in != nil && w.offset < in.start || w.lost(w.offset, v.point.before) {
+	if _, has := v.at[w]; has || in != nil && w.offset < in.start || w.lost(w.offset, v.point.before) ||
+		v.point.omits(w) {
 		return
 	}
 	if in == nil || !w.log.topic.compacted || w.offset >= in.end {
@@ -180,12 +191,20 @@ func (v *verdict) superseded(w *write, end int64) bool {
 	return false
 }
 
+// undecided reports whether the point lacks the coordinator that may still owe markers of a transaction.
+func (v *verdict) undecided(t *modelTxn) bool {
+	return t != nil && t.committed >= v.point.decided && v.point.lack(protocol.TransactionsTopic, 0) != nil
+}
+
 // requireTxn holds that the point has all of a transaction, and the producer's earlier ones.
 func (v *verdict) requireTxn(t *modelTxn, why string) {
 	if t == nil || v.required[t] {
 		return
 	}
 	v.required[t] = true
+	if v.undecided(t) {
+		return
+	}
 	for _, w := range t.records {
 		v.requireRecord(w, "its transaction is needed: "+why)
 	}
@@ -197,11 +216,15 @@ func (v *verdict) requireTxn(t *modelTxn, why string) {
 
 // requireCommit holds that the point has a commit or a later one, and what its client had read.
 func (v *verdict) requireCommit(c *write, why string) {
-	if has := v.position[c.log]; has == nil || has.serial < c.serial {
+	omitted := v.point.lack(protocol.OffsetsTopic, 0) != nil || v.undecided(c.txn) ||
+		slices.Contains(v.point.Excluded, c.log.topic.name)
+	if has := v.position[c.log]; !omitted && (has == nil || has.serial < c.serial) {
 		v.violate("has the position %v and not %v, although %s", has, c, why)
 	}
 	v.requireTxn(c.txn, why)
 	for _, w := range c.consumed {
-		v.require(w, "it has the commit of a consumer that has read it")
+		if !v.point.omits(w) {
+			v.require(w, "it has the commit of a consumer that has read it")
+		}
 	}
 }

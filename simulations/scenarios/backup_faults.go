@@ -34,7 +34,8 @@ func (b *backupRun) slowDownActors(m *nemesis) {
 	}
 	m.every("lag", 300*time.Millisecond, func(s *sim.Stream) {
 		victim, mean = b.nodes[s.IntN(len(b.nodes))], s.Duration(5*time.Millisecond, 60*time.Millisecond)
-		names := []string{agentActor, agentActor, "backup-coordinator", "backup-collector", "partition-router"}
+		names := []string{agentActor, agentActor, "backup-coordinator", "backup-collector", "backup-auditor",
+			"partition-router"}
 		name = names[s.IntN(len(names))]
 		if victim.ready() && s.Chance(0.3) {
 			t := b.modelled[s.IntN(2)]
@@ -48,12 +49,12 @@ func (b *backupRun) slowDownActors(m *nemesis) {
 // holdAgent sees the backup agent of a node receive a request.
 func (b *backupRun) holdAgent(n *node, m *protocol.BackupStep) {
 	var step struct {
-		Mark          int
-		Settle, Flush bool
+		Mark                    int
+		Settle, Flush, ListKeys bool
 	}
 	b.must(json.Unmarshal(m.Body, &step))
 	switch {
-	case b.stopping || b.heldUntil >= b.world.Now() || step.Flush:
+	case b.stopping || b.heldUntil >= b.world.Now() || step.Flush || step.ListKeys:
 	case step.Mark >= 0:
 		b.spreadMark(n, step.Mark)
 	case !step.Settle && b.focus == onCompaction && b.draw.Chance(0.7):

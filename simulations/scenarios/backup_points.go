@@ -45,7 +45,10 @@ func (s *seriesState) needing(key string) *restorePoint {
 // restorePoint is all that one has.
 type restorePoint struct {
 	backup.Ref
+	backup.Omissions
 	series string
+	// decided is after of the last point that did not lack the transaction coordinator.
+	decided time.Duration
 	// after is when the previous entry was stored. The attempt has read that entry before its first mark.
 	after time.Duration
 	// before is the end of the point's millisecond, at the latest.
@@ -68,6 +71,9 @@ func (p *restorePoint) String() string {
 // position returns the offset of a partition's group in the topic of a name, or -1.
 func (p *restorePoint) position(l *modelLog, topic string) int64 {
 	if v, ok := p.positions[offsets.Key{Group: l.group, Topic: topic, Partition: l.key.Partition}]; ok {
+		if in := p.logs[l.key]; in != nil && topic == l.topic.name && p.lack(topic, l.key.Partition) != nil {
+			return min(v.Offset, in.end)
+		}
 		return v.Offset
 	}
 	return -1
@@ -76,12 +82,12 @@ func (p *restorePoint) position(l *modelLog, topic string) int64 {
 func isEntryKey(key string) bool { return strings.Contains(key, "catalog/") }
 
 // withReader runs work to its end. read gets the key of each object that it reads.
-func (b *backupRun) withReader(read func(key string), work func(*backup.Reader)) {
+func (b *backupRun) withReader(keys []string, read func(key string), work func(*backup.Reader)) {
 	var queue []func()
 	work(backup.NewReader(b.bucket.Inspect(read), backup.Loop{
 		Resume:  func(f func()) { queue = append(queue, f) },
 		Offload: func(work, then func()) { queue = append(queue, work, then) },
-	}, []string{backupKey}))
+	}, keys))
 	for ; len(queue) > 0; queue = queue[1:] {
 		queue[0]()
 	}
@@ -134,6 +140,7 @@ func (b *backupRun) entryStored(key string, sequence int64) {
 		b.count("restore points")
 		b.world.Trace.Printf("%v is stored", p)
 		b.checkTickets(p)
+		b.checkOmissions(p)
 		b.points, s.unexpired, s.floor = append(b.points, p), append(s.unexpired, p), last.Floor
 	}
 	s.text = append(s.text, text...)
@@ -172,12 +179,16 @@ func (b *backupRun) checkTickets(p *restorePoint) {
 
 // readPoint opens and verifies a restore point, and reads all of it. It returns nil after a violation.
 func (b *backupRun) readPoint(sequence int64) *restorePoint {
+	return b.readPointWith(sequence, rotatedKey, backupKey)
+}
+
+func (b *backupRun) readPointWith(sequence int64, keys ...string) *restorePoint {
 	p := &restorePoint{
 		series: b.series.name, after: b.series.storedAt, objects: map[string]bool{},
 		logs: map[protocol.TopicPartition]*pointLog{}, positions: map[offsets.Key]offsets.Value{},
 	}
 	failure := errNoResponse
-	b.withReader(func(key string) { p.objects[key] = true }, func(r *backup.Reader) {
+	b.withReader(keys, func(key string) { p.objects[key] = true }, func(r *backup.Reader) {
 		var opened *backup.Point
 		var partitions []backup.Partition
 		backup.Steps(func(err error) { failure = err }, func(done func(error)) {
@@ -185,6 +196,7 @@ func (b *backupRun) readPoint(sequence int64) *restorePoint {
 				opened = o
 				if err == nil {
 					p.Ref, p.before = o.Ref, time.UnixMilli(o.Time+1).Sub(sim.Epoch)+b.skew
+					p.Omissions = o.Omitted
 					partitions, err = partitionsOf(o)
 				}
 				done(err)

@@ -27,7 +27,7 @@ var sometimesBackedUp = []string{
 	"compacted records in restore points", "losses of committed records", "records deleted", "topics deleted",
 	"marks held up", "transactions committed, TV2=false, with offsets=true",
 	"transactions committed, TV2=true, with offsets=true", "kills", "power losses", "networks rewired", "bucket: late",
-	"bucket: response lost",
+	"bucket: response lost", "keys rotated", "topics excluded", "partitions that a point lacks",
 }
 
 var sometimesRestored = []string{
