@@ -142,6 +142,7 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 			execute(t, addr, c.trigger)
 			s.waitFor(t, "restore points are corrupt or incomplete")
 			execute(t, addr, "topic delete copy --yes")
+			expect("config alter cluster --unset backup.damage", 0)
 			expect("backup status --wait 1m", 0)
 			expect("backup verify file://"+store+restoreKey, 0, "orders 1 1 1")
 		})

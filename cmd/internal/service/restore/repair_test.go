@@ -28,30 +28,40 @@ func (w *world) loseAndRepair(logDir, topic string) {
 	w.must(loss.Accept())
 }
 
+// keyed is numbers with a distinct key for each.
+func keyed(from, to int) (values []string) {
+	for _, v := range numbers(from, to) {
+		values = append(values, v+"="+v)
+	}
+	return values
+}
+
 func TestABackupFillsTheGapOfARepairedLogFromTieredStorage(t *testing.T) {
 	t.Parallel()
-	for name, backupBefore := range map[string]string{"running backup": "true", "new backup": "false"} {
+	for name, c := range map[string]struct{ backupBefore, policy string }{
+		"running backup": {"true", "delete"}, "new backup": {"false", "delete"}, "compacted": {"false", "compact"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			w := launch(t, troupetest.Set("log.dirs", dir), troupetest.Set("backup.enable", backupBefore))
-			w.create("t", 1, "remote.storage.enable=true")
-			w.produce("t", numbers(0, 100)...)
+			w := launch(t, troupetest.Set("log.dirs", dir), troupetest.Set("backup.enable", c.backupBefore))
+			w.create("t", 1, "remote.storage.enable=true", "cleanup.policy="+c.policy)
+			w.produce("t", keyed(0, 100)...)
 			w.until("all records are tiered", func() bool {
 				last, _ := w.admin.ListLatestRemoteOffsets(w.ctx, "t")
 				return last["t"][0].Offset == 99
 			})
-			if backupBefore == "true" {
+			if c.backupBefore == "true" {
 				w.awaitPoint()
 			}
 			w.loseAndRepair(dir, "t")
 			troupetest.Set("backup.enable", "true")(w.Cluster)
 			w.Restart(1)
 			w.client = w.dial()
-			w.produce("t", numbers(100, 120)...)
+			w.produce("t", keyed(100, 120)...)
 			w.awaitPoint()
 			w.mustRestoreTopic(backup.TopicRequest{Topic: "t", As: "u"})
-			w.expect("u", numbers(0, 120)...)
+			w.expect("u", keyed(0, 120)...)
 		})
 	}
 }
