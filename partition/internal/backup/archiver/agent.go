@@ -39,6 +39,7 @@ type agent struct {
 	task
 	tiered bucket.Client
 	quota  bucket.Quota
+	pacer  bucket.Quota
 
 	// wanted is the coordinator's last entry, and key the ID of its key.
 	wanted  base

@@ -34,6 +34,7 @@ type session struct {
 	flush    *protocol.BackupStep
 	patience time.Duration
 	redo     map[string]int64
+	pace     int64 // bytes per second
 }
 
 // uploadState is how far a session has uploaded a partition: uploadPending -> uploadBegun -> uploadComplete.

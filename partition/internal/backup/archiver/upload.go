@@ -45,7 +45,7 @@ func (a *agent) upload(p *plan, then func(error)) {
 		objects := a.pack(p.works)
 		atOnce, _ := a.config.Uploads()
 		bucket.Each(len(objects), atOnce, func(i int, done func(error)) {
-			a.put(objects[i], p.now, done)
+			a.paced(p, objects[i], func() { a.put(objects[i], p.now, done) })
 		}, func(err error) {
 			for _, w := range p.works {
 				a.apply(p, w)
