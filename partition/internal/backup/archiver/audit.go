@@ -70,7 +70,11 @@ func (a *Audit) Run(first, last int64, then func(error)) {
 				done(exceptDamage(err))
 			})
 		},
-		func(done func(error)) { a.replay(from, first, last, done) })
+		func(done func(error)) {
+			bucket.Each(int(last-from)/entriesAtOnce+1, 1, func(i int, next func(error)) {
+				a.replay(from+int64(i)*entriesAtOnce, first, last, next)
+			}, done)
+		})
 }
 
 func exceptDamage(err error) error {
@@ -80,12 +84,9 @@ func exceptDamage(err error) error {
 	return err
 }
 
+// replay reads some entries from one on, and checks those that are points from first to last.
 func (a *Audit) replay(from, first, last int64, then func(error)) {
-	n := int(min(entriesAtOnce, last-from+1))
-	if n <= 0 {
-		then(nil)
-		return
-	}
+	n := int(max(min(entriesAtOnce, last-from+1), 0))
 	entries, failures := make([]*points.Entry, n), make([]error, n)
 	read := func(i int, done func(error)) {
 		a.series.Entry(from+int64(i), func(e *points.Entry, err error) {
@@ -109,8 +110,7 @@ func (a *Audit) replay(from, first, last int64, then func(error)) {
 	}
 	bucket.Steps(then,
 		func(done func(error)) { bucket.Each(n, n, read, done) },
-		func(done func(error)) { bucket.Each(n, 1, visit, done) },
-		func(done func(error)) { a.replay(from+int64(n), first, last, done) })
+		func(done func(error)) { bucket.Each(n, 1, visit, done) })
 }
 
 func (a *Audit) apply(sequence int64, e *points.Entry, err error) {

@@ -158,6 +158,11 @@ func (a *auditor) begin(w *written) {
 }
 
 func (r *audited) conclude(a *Audit, latest int64) {
+	if a.catalog == nil && latest >= r.oldest { // the coordinator leaves the series, and reports that loss
+		r.entries = true
+		r.err = fmt.Errorf("restore points are corrupt or incomplete: %w", a.broken.err)
+		return
+	}
 	r.complete = true
 	r.damage = a.damage(r.oldest)
 	if a.locked >= r.oldest {
@@ -167,7 +172,6 @@ func (r *audited) conclude(a *Audit, latest int64) {
 	if latest < r.oldest {
 		return
 	}
-	r.entries = a.catalog == nil
 	if IsDamage(a.settings.err) {
 		r.settings = a.settings.key
 	}
