@@ -47,10 +47,7 @@ func TestABackupFillsTheGapOfARepairedLogFromTieredStorage(t *testing.T) {
 			w := launch(t, troupetest.Set("log.dirs", dir), troupetest.Set("backup.enable", c.backupBefore))
 			w.create("t", 1, "remote.storage.enable=true", "cleanup.policy="+c.policy)
 			w.produce("t", keyed(0, 100)...)
-			w.until("all records are tiered", func() bool {
-				last, _ := w.admin.ListLatestRemoteOffsets(w.ctx, "t")
-				return last["t"][0].Offset == 99
-			})
+			w.awaitTiered(100)
 			if c.backupBefore == "true" {
 				w.awaitPoint()
 			}
@@ -64,4 +61,27 @@ func TestABackupFillsTheGapOfARepairedLogFromTieredStorage(t *testing.T) {
 			w.expect("u", keyed(0, 120)...)
 		})
 	}
+}
+
+func TestACompactedLogIsBackedUpLocallyIfTheTierHasLostIt(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	w := launch(t, troupetest.Set("log.dirs", dir))
+	w.create("t", 1, "remote.storage.enable=true", "cleanup.policy=compact")
+	w.produce("t", keyed(0, 100)...)
+	w.awaitTiered(100)
+	w.loseAndRepair(dir, "t")
+	for _, objects := range []string{"topics", "shared"} {
+		w.must(os.RemoveAll(filepath.Join(w.bucket, objects)))
+	}
+	troupetest.Set("backup.enable", "true")(w.Cluster)
+	w.Restart(1)
+	w.awaitHealthy()
+}
+
+func (w *world) awaitTiered(end int64) {
+	w.until("all records are tiered", func() bool {
+		last, _ := w.admin.ListLatestRemoteOffsets(w.ctx, "t")
+		return last["t"][0].Offset == end-1
+	})
 }

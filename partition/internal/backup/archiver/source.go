@@ -46,7 +46,8 @@ func (w *work) expectsGaps() bool { return w.view.Config.Compact || w.view.Confi
 
 // noteFailure lets a log whose gaps are normal continue locally, if the tier has lost its copy.
 func (w *work) noteFailure() {
-	if w.expectsGaps() && w.room > 0 && (IsDamage(w.err) || isLost(w.view, w.log.End)) {
+	if w.expectsGaps() && w.log != nil && w.gapEnd > 0 && w.log.End >= w.view.LocalStartOffset() &&
+		(IsDamage(w.err) || isLost(w.view, w.log.End)) {
 		w.tierDamaged = true
 		w.gapEnd = 0
 	}
