@@ -158,6 +158,8 @@ func TestTopicRestoreNamesAMissingObject(t *testing.T) {
 	awaitOutput(t, addr, "backup status", shell.ExitUnhealthy, "independent no", removed)
 	awaitOutput(t, addr, "cluster health", shell.ExitUnhealthy, "the restore of topic t is held up")
 	expect("topic trim t --to 1 --yes", 0)
+	awaitOutput(t, addr, "backup status", shell.ExitUnhealthy, "damaged points", "backup.damage")
+	expect("config alter cluster --unset backup.damage", 0)
 	expect("backup status --wait 1m", 0, "independent yes")
 }
 

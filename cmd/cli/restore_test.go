@@ -256,3 +256,20 @@ func TestTopicsAreRestoredAtOnceWithAWordOnOpenTransactions(t *testing.T) {
 	}
 	restores.Wait()
 }
+
+func TestBackupCommandsAcceptTheFileThatNodesShare(t *testing.T) {
+	t.Parallel()
+	addr, store := testkit.Address(t), t.TempDir()
+	expect := startAlone(t, addr, backupFlags(store)...)
+	expect("config alter cluster --set backup.exclude.topics=_schemas", shell.ExitFailed, "no internal topic")
+	expect("config alter cluster --set backup.exclude.topics=tmp-*", 0)
+	expect("topic create tmp-1", 0)
+	expect("backup status --wait 1m", 0, "excluded tmp-1")
+	file := filepath.Join(t.TempDir(), "shared.properties")
+	shared := "peer.join=" + testkit.Address(t) + "\npeer.bootstrap.expect=3\nbackup.url=file://" + store + "\n"
+	clitest.AsFile(t, file, []byte(shared))
+	expect("restore --dry-run file://"+store+restoreKey+" --config "+file, 0, "tmp-1")
+	clitest.AsFile(t, file, []byte(shared+"node.id=${NODE_ID}\n"))
+	expect("backup list --config "+file, 0, "ok, excludes tmp-1")
+	expect("backup verify --config "+file+restoreKey, 0)
+}

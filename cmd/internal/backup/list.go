@@ -64,8 +64,7 @@ func list(a *shell.App, read ReadSettings) *cobra.Command {
 		Args: shell.ArgCount(0, 1, "the URL of the store"),
 		Long: "List the restore points of each backup series in a store, newest first. A series is the backup of\n" +
 			"one cluster. A point is partial if partitions were offline or unreadable. It is damaged if it needs\n" +
-			"a missing, corrupt or archived object. The exit code is 4 if a listed point is damaged or unreadable.\n\n" +
-			storeHelp,
+			"a missing, corrupt or archived object. The exit code is 4 if a listed point is damaged.\n\n" + storeHelp,
 		Example: "  troupe backup list file:///mnt/backup\n  troupe backup list --config server.properties --limit 0",
 	}
 	store := addStoreFlags(cmd, read)
