@@ -127,6 +127,9 @@ func (a *attempt) flush(done func(error)) {
 	r := &request{Mark: -1, Flush: true, Offset: a.meta.Offset}
 	if f := a.auditOf(a.series.Name); f != nil {
 		r.Redo = f.redo
+		if a.config.Metadata().Alarm != "" {
+			r.Redo = f.urgent
+		}
 	}
 	a.ask(r, a.config.Interval+uploadTimeout, done)
 }

@@ -2,10 +2,12 @@ package archiver
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
@@ -26,6 +28,9 @@ type audited struct {
 	redo     map[string]int64
 	settings string
 	entries  bool
+	// urgent is redo without the logs that are only archived. Those wait until the alarm has ended: their records still
+	// exist, and the rule that has archived them would archive every new upload too.
+	urgent map[string]int64
 	// err is a problem other than damage. complete is false if it has ended the audit.
 	err      error
 	complete bool
@@ -176,9 +181,13 @@ func (r *audited) conclude(a *Audit, latest int64) {
 		r.settings = a.settings.key
 	}
 	r.redo = map[string]int64{}
+	r.urgent = map[string]int64{}
 	for tp, l := range a.logs {
-		if len(l.faults) > 0 {
+		for _, f := range l.faults {
 			r.redo[tp.String()] = l.Began
+			if !errors.Is(f.err, env.ErrArchived) {
+				r.urgent[tp.String()] = l.Began
+			}
 		}
 	}
 }
