@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/partition/backup"
@@ -42,7 +43,7 @@ func (s *storeFlags) settings(args []string) (settings *config.Broker, url strin
 		url = args[0]
 	}
 	if url == "" {
-		err = problem.Usage("give s3://BUCKET/PREFIX or file:///DIR, or the broker's settings with --config FILE",
+		err = problem.Usage("give "+connection.URLForms+", or the broker's settings with --config FILE",
 			"the URL of the backup is missing")
 	}
 	return settings, url, err
@@ -54,7 +55,7 @@ func withReader[T any](
 ) (result T, err error) {
 	store, err := restore.OpenStore(settings, url)
 	if err != nil {
-		return result, problem.Usage("s3://BUCKET/PREFIX or file:///DIR", "%v", err)
+		return result, problem.Usage(connection.URLForms, "%v", err)
 	}
 	defer store.Close()
 	result, err = restore.Await(ctx, store, settings.BackupKeys(), work)

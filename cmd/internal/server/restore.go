@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/env/objectstore/connection"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -82,7 +83,7 @@ func Restore(a *shell.App) *cobra.Command {
 	o := startOptions{restoring: r}
 	cmd := &cobra.Command{
 		Use: "restore URL", Short: "Start a new cluster from a backup", Long: restoreHelp,
-		Args: shell.ArgCount(1, 1, "the URL of the backup: s3://BUCKET/PREFIX or file:///DIR"),
+		Args: shell.ArgCount(1, 1, "the URL of the backup: "+connection.URLForms),
 		Example: "  troupe restore s3://backups/prod --config server.properties --at 2h --dry-run\n" +
 			"  troupe restore file:///mnt/backup --config server.properties",
 	}

@@ -186,12 +186,8 @@ func (r *repairer) repair(h *tiering.Head, first, last int, kind bucket.Kind, th
 			done(errors.New("it lacks the partition, or has it only as a secret topic"))
 			return
 		}
-		decided := log.End
-		for _, open := range log.Open {
-			decided = min(decided, open.First)
-		}
 		var err error
-		plan, err = h.PlanRepair(first, last, log.Head(), decided)
+		plan, err = h.PlanRepair(first, last, log.Head(), log.FirstUndecided())
 		done(err)
 	}, func(done func(error)) {
 		r.takeTicket(r.Catalog.State().Catalog)
