@@ -53,6 +53,7 @@ func (a *App) As(properties connect.Config) (*App, error) {
 	other := &App{Terminal: a.Terminal, Timeout: a.Timeout, Quiet: true, Completing: true} // nobody is asked for a password
 	other.TLS.byKafka, other.ExtraPlugins = true, a.ExtraPlugins
 	other.TLS.warner = cmp.Or(a.TLS.warner, &tlsWarner{terminal: a.Terminal})
+	other.SASL.ForConnectors = true
 	client := &cobra.Command{Use: "client"}
 	other.TLS.Register(client.Flags())
 	other.SASL.Register(client.Flags())

@@ -33,7 +33,7 @@ var clientProperties = append([]property{
 	{[]string{"bootstrap.servers", "metadata.broker.list"}, "--brokers", (*Settler).setBrokers},
 	{[]string{"security.protocol"}, "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", (*Settler).setProtocol},
 	{[]string{"sasl.mechanism", "sasl.mechanisms"}, "--sasl-mechanism", toFlag("sasl-mechanism")},
-	{[]string{"sasl.jaas.config"}, "a Plain, Scram, OAuthBearer or Krb5 login module", (*Settler).setJaas},
+	{[]string{"sasl.jaas.config"}, "a Plain, Scram, OAuthBearer, Krb5 or IAM login module", (*Settler).setJaas},
 	{[]string{"sasl.username"}, "--user", toFlag("user")},
 	{[]string{"sasl.password"}, "--password", (*Settler).setPassword},
 	{[]string{PasswordFileProperty}, "--password-file", toFlag("password-file")},
@@ -255,6 +255,10 @@ func (s *Settler) setJaas(v string) error {
 		s.App.SASL.oauth.jaas = who.oauth
 		return nil
 	}
+	if who.module == iamModule {
+		s.App.SASL.iam.module = who.iam
+		return nil
+	}
 	if who.kerberos != nil {
 		s.App.SASL.kerberos.jaas = who.kerberos
 		return nil
@@ -314,6 +318,7 @@ func (s *Settler) Finish() error {
 		s.App.SASL.User = ""
 		if !f.Changed("sasl-mechanism") {
 			s.App.SASL.Name, s.App.SASL.oauth, s.App.SASL.kerberos = "", oauthSettings{}, kerberosSettings{}
+			s.App.SASL.iam = iamSettings{}
 		}
 	}
 	if strings.HasPrefix(s.protocol, "SASL_") && !s.App.SASL.Wanted() {

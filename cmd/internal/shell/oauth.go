@@ -34,8 +34,10 @@ var oauthProperties = []property{
 	{[]string{"sasl.oauthbearer.scope"}, "OAuth scope to request", toOAuth("scope")},
 	{[]string{"https.ca.location"}, "trust store for the token endpoint", toOAuth("ssl.truststore.location")},
 	{[]string{"sasl.oauthbearer.method"}, "oidc", only("oidc")},
-	{[]string{"sasl.login.callback.handler.class"}, "Kafka's " + oauthHandler,
-		only(oauthPackage+oauthHandler, oauthPackage+"secured."+oauthHandler)},
+	{[]string{"sasl.login.callback.handler.class"}, "Kafka's " + oauthHandler + ", or that of Amazon MSK",
+		toHandler(oauthPackage+oauthHandler, oauthPackage+"secured."+oauthHandler, iamBearerHandler)},
+	{[]string{"sasl.client.callback.handler.class"}, "an IAM callback handler of Amazon MSK",
+		toHandler(iamHandler, iamBearerHandler)},
 }
 
 // oauthSettings configure OAUTHBEARER. Both maps use the names of JAAS options; properties override jaas.

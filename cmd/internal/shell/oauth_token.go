@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/textfile"
+	"github.com/troupe-broker/troupe/cmd/internal/service/mskiam"
 )
 
 const (
@@ -33,7 +34,7 @@ var (
 	oauthErrorCode = regexp.MustCompile(`^(invalid|unauthorized|unsupported|access)_[a-z_]{1,24}$`)
 )
 
-// readToken reads a file that holds one JWT. Other content is neither sent nor shown (CVE-2025-27817).
+// readToken reads a file that holds one JWT or MSK token. Other content is neither sent nor shown (CVE-2025-27817).
 func readToken(path string) (string, error) {
 	content, err := bounded.ReadFile(path, tokenFileMax)
 	if err != nil {
@@ -43,8 +44,8 @@ func readToken(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if token = textfile.Trim(token); !compactJWT.MatchString(token) {
-		return "", fmt.Errorf("%s does not contain exactly one JSON Web Token", path)
+	if token = textfile.Trim(token); !compactJWT.MatchString(token) && !mskiam.IsToken(token) {
+		return "", fmt.Errorf("%s does not contain exactly one JSON Web Token or Amazon MSK token", path)
 	}
 	return token, nil
 }

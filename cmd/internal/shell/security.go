@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/actors/textfile"
+	"github.com/troupe-broker/troupe/cmd/internal/service/mskiam"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/ssl"
@@ -68,6 +69,13 @@ func (t *tlsFlags) set(name, value string) {
 
 func (t *tlsFlags) Wanted() bool {
 	return t.On || t.Insecure || t.CA+t.settings["ssl.truststore.certificates"] != "" || t.Cert+t.settings["ssl.keystore.certificate.chain"] != ""
+}
+
+// verifies reports whether a server must prove its name to a CA that this machine has.
+func (t *tlsFlags) verifies() bool {
+	check, set := t.settings["ssl.endpoint.identification.algorithm"]
+	return t.Wanted() && !t.Insecure && (!set || strings.EqualFold(check, "https")) &&
+		t.settings["ssl.truststore.certificates"] == ""
 }
 
 // Dialer returns the function that opens a connection, TLS included.
@@ -166,7 +174,10 @@ func (t *tlsFlags) given() (ssl.Settings, error) {
 // SaslFlags say who the client is.
 type SaslFlags struct {
 	Name, User, Password, File string
+	// ForConnectors says that connectors can choose the brokers: see mskiam.Confined.
+	ForConnectors bool
 
+	iam      iamSettings
 	oauth    oauthSettings
 	kerberos kerberosSettings
 	token    bool
@@ -177,7 +188,7 @@ func (s *SaslFlags) UsesToken() bool { return s.token }
 
 // Wanted reports whether the client authenticates with SASL.
 func (s *SaslFlags) Wanted() bool {
-	return s.User != "" || s.bearer() || s.oauth.url != nil || s.gssapi()
+	return s.User != "" || s.bearer() || s.oauth.url != nil || s.gssapi() || s.usesIAM()
 }
 
 func (s *SaslFlags) bearer() bool { return strings.EqualFold(s.Name, "OAUTHBEARER") }
@@ -192,18 +203,22 @@ func (s *SaslFlags) Register(f *pflag.FlagSet) {
 	f.StringVar(&s.Password, "password", "", "password of --user (default $TROUPE_PASSWORD, which other users cannot see)")
 	f.StringVar(&s.File, "password-file", "", "read the password of --user from the first line of this `FILE`")
 	f.StringVar(&s.Name, "sasl-mechanism", "SCRAM-SHA-256",
-		"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI")
+		"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI or AWS_MSK_IAM")
 }
 
 // Mechanism returns the SASL mechanism, or nil without SASL. On a terminal it prompts for a missing password.
 func (a *App) Mechanism() (sasl.Mechanism, error) {
-	if !a.SASL.bearer() && !a.SASL.gssapi() {
+	if !a.SASL.bearer() && !a.SASL.gssapi() && !a.SASL.usesIAM() {
 		if err := a.AskPassword(); err != nil {
 			return nil, err
 		}
 	}
 	a.SASL.oauth.warner = a.TLS.warner
-	return a.SASL.mechanism(a.Getenv)
+	m, err := a.SASL.mechanism(a.Getenv)
+	if m != nil && a.SASL.ForConnectors {
+		m = mskiam.Confined{Mechanism: m, VerifiedTLS: a.TLS.verifies()}
+	}
+	return m, err
 }
 
 func (a *App) AskPassword() error {
@@ -223,6 +238,8 @@ func (a *App) AskPassword() error {
 // mechanism is how to authenticate; nil without SASL.
 func (s *SaslFlags) mechanism(getenv func(string) string) (sasl.Mechanism, error) {
 	switch {
+	case s.usesIAM():
+		return s.iamMechanism()
 	case s.bearer() && s.User != "":
 		return nil, problem.Usage("remove the user, or choose another SASL mechanism", "OAUTHBEARER takes no user")
 	case s.gssapi() && s.User != "":
@@ -248,7 +265,7 @@ func (s *SaslFlags) mechanism(getenv func(string) string) (sasl.Mechanism, error
 	case "SCRAM-SHA-512":
 		return scram.Auth{User: s.User, Pass: password, IsToken: s.token}.AsSha512Mechanism(), nil
 	}
-	return nil, problem.Usage("--sasl-mechanism PLAIN|SCRAM-SHA-256|SCRAM-SHA-512|OAUTHBEARER|GSSAPI",
+	return nil, problem.Usage("--sasl-mechanism PLAIN|SCRAM-SHA-256|SCRAM-SHA-512|OAUTHBEARER|GSSAPI|AWS_MSK_IAM",
 		"no SASL mechanism %q", s.Name)
 }
 

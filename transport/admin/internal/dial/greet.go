@@ -83,18 +83,26 @@ func LoginFailure(err error, addr string, auth sasl.Mechanism, user string) erro
 	if kerberos {
 		who = "a ticket with GSSAPI"
 	}
+	iam := auth.Name() == "AWS_MSK_IAM"
+	if iam {
+		who = "an IAM principal with AWS_MSK_IAM"
+	}
 	var code *kerr.Error
 	switch {
 	case err == nil:
 		return nil
-	case (bearer || kerberos) && errors.As(err, new(*problem.Error)): // no token or ticket could be obtained
+	case (bearer || kerberos || iam) && errors.As(err, new(*problem.Error)): // no token or ticket could be obtained
 		return err
+	case iam && errors.Is(err, kerr.SaslAuthenticationFailed):
+		return &problem.Error{What: addr + " rejected the IAM principal", Why: err.Error(), Kind: problem.Auth,
+			Cause: err, Next: "allow it kafka-cluster:Connect, and check the AWS credentials, the region and the clock"}
 	case kerberos && errors.Is(err, kerr.SaslAuthenticationFailed):
 		return &problem.Error{What: addr + " rejected the ticket", Why: err.Error(), Kind: problem.Auth, Cause: err,
 			Next: "compare the output of klist with the broker's keytab and sasl.kerberos settings"}
 	case bearer && errors.Is(err, kerr.SaslAuthenticationFailed):
 		return &problem.Error{What: addr + " rejected the token", Why: err.Error(), Kind: problem.Auth, Cause: err,
-			Next: "compare the token's claims with the broker's sasl.oauthbearer settings"}
+			Next: "compare the token's claims with the broker's sasl.oauthbearer settings; " +
+				"on Amazon MSK, allow kafka-cluster:Connect"}
 	case errors.Is(err, kerr.IllegalSaslState):
 		return &problem.Error{What: addr + " does not use authentication", Why: "it is not a SASL listener", Next: "leave --user out, or use the port of the SASL listener", Kind: problem.Auth, Cause: err}
 	case errors.Is(err, kerr.UnsupportedVersion):
