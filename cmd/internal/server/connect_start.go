@@ -140,6 +140,7 @@ func runWorker(a *shell.App, ctx context.Context, file string, o *connectOptions
 // work runs a worker with the brokers of this client until ctx ends, and then gives it so long to stop.
 func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest.Levels, log *slog.Logger,
 	stopping time.Duration, health *workerhealth.Watcher) error {
+	a.SASL.ForConnectors = true // a connector that overrides bootstrap.servers inherits the worker's login
 	seeds, client, err := awaitBrokers(a, ctx, log)
 	if err != nil {
 		return err
