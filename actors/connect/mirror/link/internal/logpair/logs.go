@@ -42,10 +42,17 @@ func (n *Logs) Divergence(ctx context.Context) error {
 			return err
 		}
 	}
-	if CompareBatches(batches[0], batches[1]) == Different {
-		return fmt.Errorf("source and mirror topic diverge at offset %d: %w", last, ErrDiverged)
+	if CompareBatches(batches[0], batches[1]) != Different {
+		return nil
 	}
-	return nil
+	if regrouped(batches[0], batches[1]) {
+		// All records of the copy's last batch count, as they do when the batches can be compared.
+		_, err := n.records(ctx, max(batches[0].BaseOffset(), n.Source.Start, n.Target.Start), last+1)
+		if !errors.As(err, new(Mismatch)) {
+			return err
+		}
+	}
+	return fmt.Errorf("source and mirror topic diverge at offset %d: %w", last, ErrDiverged)
 }
 
 func (n *Logs) Compacts() bool { return n.SourceLog.Topic.Compacts() || n.TargetLog.Topic.Compacts() }

@@ -85,6 +85,11 @@ func (v *Verifier) batches(ctx context.Context, c Check) (compacted bool, _ erro
 			b, errB = target.Next(ctx)
 		default:
 			result := CompareBatches(a, b)
+			if result == Different && regrouped(a, b) {
+				gaps, err := c.records(ctx, done, c.end)
+				v.advance(c.end - done)
+				return compacted || gaps || source.Gaps, err
+			}
 			if result == Different || result == Cleaned && !c.Compacts() {
 				return false, mismatchf("the batches at offset %d differ", a.BaseOffset())
 			}
