@@ -159,7 +159,8 @@ func unhealthy(what string, differences link.Items) error {
 		why += fmt.Sprintf(" (and %d more)", len(differences)-1)
 	}
 	return &problem.Error{What: what, Why: why, Kind: problem.Unhealthy,
-		Next: "resolve each and repeat the command, or name what you can do without with --accept KIND:NAME"}
+		Next: skipAdvice(differences) +
+			"resolve each and repeat the command, or name what you can do without with --accept KIND:NAME"}
 }
 
 // explain gives the errors of package link their kinds.

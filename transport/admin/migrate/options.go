@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -84,12 +85,17 @@ func (o Options) config() (cfg link.Config, _ error) {
 			return ""
 		}
 	}
-	cfg.ExcludeGroup = excluded(matchers[2], "--exclude-groups")
+	cfg.ExcludeGroup = func(name string) string {
+		return cmp.Or(serviceGroup(name), excluded(matchers[2], "--exclude-groups")(name))
+	}
 	cfg.ExcludeSetting = excluded(matchers[3], "--exclude-settings")
 	cfg.Tier = func(key string) bool { return !matchers[3].MatchString(key) }
 	cfg.ExcludeTopic = func(name string) string {
 		if len(o.Topics) > 0 && !matchers[0].MatchString(name) && name != link.SchemasTopic {
 			return "not selected by --topics"
+		}
+		if why := serviceTopic(name); why != "" && !slices.Contains(o.Topics, name) {
+			return why
 		}
 		return excluded(matchers[1], "--exclude-topics")(name)
 	}

@@ -42,7 +42,7 @@ func (m *Migration) Plan(ctx context.Context) (*Report, error) {
 	items = asPlanned(items)
 	out := &Report{m.clusters, m.report(items, problems, m.unmatched(items), m.permissions(ctx, progress),
 		m.space(ctx, progress, items), m.schemas(ctx, items), m.brokerSettings(ctx), m.notCopied(ctx), m.clients(ctx),
-		m.access(ctx, nil), m.sourceLimits(ctx))}
+		m.access(ctx, nil), m.sourceLimits(ctx), m.hiddenRules(ctx))}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}

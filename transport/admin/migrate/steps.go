@@ -40,7 +40,7 @@ func (m *Migration) Verify(ctx context.Context, progress func(done, total int64)
 // Cutover moves topics or applications to the target. The migration sets Accept, Copy and Check of the move.
 func (m *Migration) Cutover(ctx context.Context, move link.Move) (*link.Outcome, error) {
 	move.Check = func(ctx context.Context, out link.Outcome) link.Items {
-		return append(m.access(ctx, &out), m.sourceLimits(ctx)...)
+		return slices.Concat(m.access(ctx, &out), m.sourceLimits(ctx), m.hiddenRules(ctx))
 	}
 	return m.move(ctx, "cutover", move, m.link.Cutover)
 }
