@@ -15,14 +15,14 @@ import (
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-// kerberosSite is MIT Kerberos in a directory, with the realms TEST and PARTNER. TEST trusts PARTNER.
+// kerberosSite is MIT Kerberos in a directory, with three realms. TEST trusts PARTNER, which trusts FAR.
 type kerberosSite struct {
 	*testing.T
 	dir, troupe string
 }
 
 var (
-	kdcPort         = testkit.ProcessPorts(2) // of TEST; PARTNER has the next
+	kdcPort         = testkit.ProcessPorts(3) // of TEST; PARTNER and FAR have the next
 	otherClockPort  = testkit.ProcessPorts(1) // another KDC of TEST
 	kerberosBroker  = fmt.Sprint("localhost:", testkit.ProcessPorts(1))
 	kerberosAdmin   = testkit.ProcessAddress() // without authentication
@@ -39,10 +39,11 @@ func startKerberosSite(t *testing.T) *kerberosSite {
 	t.Setenv("KRB5_CONFIG", s.path("krb5.conf"))
 	t.Setenv("KRB5CCNAME", "FILE:"+s.path("tickets"))
 	t.Setenv("XDG_CONFIG_HOME", s.dir)
-	for i, realm := range []string{"TEST", "PARTNER"} {
+	for i, realm := range []string{"TEST", "PARTNER", "FAR"} {
 		s.writeKDCProfile(realm, realm, kdcPort+i)
 		s.mustRun([]string{"KRB5_KDC_PROFILE=" + s.path(realm)}, "kdb5_util", "-r", realm, "create", "-s", "-P", "x")
 		s.admin(realm, "addprinc -pw trust krbtgt/TEST@PARTNER")
+		s.admin(realm, "addprinc -pw trust krbtgt/PARTNER@FAR")
 		s.startKDC(realm, realm)
 	}
 	s.writeKDCProfile("other-clock", "TEST", otherClockPort)
@@ -67,9 +68,16 @@ kdc = 127.0.0.1:%d
 PARTNER = {
 kdc = 127.0.0.1:%d
 }
+FAR = {
+kdc = 127.0.0.1:%d
+}
+[capaths]
+FAR = {
+TEST = PARTNER
+}
 [domain_realm]
 localhost = TEST
-`, port, kdcPort+1)
+`, port, kdcPort+1, kdcPort+2)
 }
 
 func (s *kerberosSite) writeKDCProfile(name, realm string, port int) {
@@ -106,7 +114,9 @@ func (s *kerberosSite) start(subject process.Subject, name string, settings map[
 }
 
 func (s *kerberosSite) startKDC(profile, realm string, env ...string) *process.Broker {
-	port := map[string]int{"TEST": kdcPort, "PARTNER": kdcPort + 1, "other-clock": otherClockPort}[profile]
+	port := map[string]int{
+		"TEST": kdcPort, "PARTNER": kdcPort + 1, "FAR": kdcPort + 2, "other-clock": otherClockPort,
+	}[profile]
 	return s.start(process.Subject{Name: "KDC", Addr: fmt.Sprint("127.0.0.1:", port),
 		Command: func(string, map[string]string) (*exec.Cmd, error) {
 			cmd := exec.Command("krb5kdc", "-n", "-r", realm)

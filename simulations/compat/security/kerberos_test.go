@@ -60,7 +60,7 @@ const (
 
 func TestKerberosWithMITKerberos(t *testing.T) {
 	site := startKerberosSite(t)
-	site.startTroupe(`RULE:[1:$1@$0](.*@PARTNER)s/@.*//L,DEFAULT`)
+	site.startTroupe(`RULE:[1:$1@$0](.*@PARTNER)s/@.*//L,RULE:[1:$1@$0](.*@FAR)s/@/-/,DEFAULT`)
 	site.cli(true, "orders", "topic create orders"+asAlice)
 	for _, step := range []struct {
 		name string
@@ -69,6 +69,7 @@ func TestKerberosWithMITKerberos(t *testing.T) {
 		{"CLI", (*kerberosSite).commands}, {"Java", (*kerberosSite).java}, {"librdkafka", (*kerberosSite).librdkafka},
 		{"Connect", (*kerberosSite).connect}, {"mirror from Kafka", (*kerberosSite).mirror},
 		{"hung KDC", (*kerberosSite).hungKDC}, {"key types", (*kerberosSite).keyTypes},
+		{"trust paths", (*kerberosSite).trustPaths}, {"RC4", (*kerberosSite).onlyRC4},
 		{"clocks", (*kerberosSite).clocks}, {"key rotation", (*kerberosSite).rotation},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.run(&kerberosSite{t, site.dir, site.troupe}) })
@@ -93,6 +94,20 @@ func (s *kerberosSite) commands() {
 	s.cli(true, "record", "consume orders -o start -e")
 	s.audited(`"user":"bob","mechanism":"GSSAPI","address":"127.0.0.1","listener":"SASL_PLAINTEXT","allowed":true,` +
 		`"subject":"Bob@PARTNER"`)
+}
+
+func (s *kerberosSite) trustPaths() {
+	s.addPrincipal("FAR", "dan", "dan.keytab")
+	s.cli(true, "", "topic list -X sasl.kerberos.keytab=dan.keytab -X sasl.kerberos.principal=dan@FAR")
+	s.audited(`"subject":"dan@FAR"`)
+	s.write("no-path.conf", strings.Replace(krb5Conf(kdcPort), "localhost = TEST", "localhost = FAR", 1))
+	s.cli(false, "no trust path from realm TEST to FAR", "topic list"+asAlice, "KRB5_CONFIG=no-path.conf")
+}
+
+func (s *kerberosSite) onlyRC4() {
+	s.admin("TEST", "addprinc -randkey old/localhost")
+	s.admin("TEST", "setstr old/localhost session_enctypes rc4-hmac")
+	s.cli(false, "msDS-SupportedEncryptionTypes", "topic list -X sasl.kerberos.service.name=old"+asAlice)
 }
 
 // clientProperties are those of a Java client, with Kafka's default mechanism.

@@ -162,18 +162,16 @@ func (k kdc) login(client principal, keys []types.EncryptionKey, offered []int32
 func (c *Client) serviceTicket(k kdc, tgt *ticket, host string) (t *ticket, err error) {
 	realm := cmp.Or(c.site.realmOf(host), tgt.client.realm)
 	if realm != tgt.client.realm {
-		if tgt, err = k.exchange(tgt, ticketService(tgt.client.realm, realm)); err != nil {
+		home := tgt.client.realm
+		tgt, err = k.exchange(tgt, ticketService(home, realm))
+		if err != nil && strings.Contains(err.Error(), "KDC_ERR_S_PRINCIPAL_UNKNOWN") {
+			return nil, fmt.Errorf("the KDCs know no trust path from realm %s to %s: check [domain_realm], "+
+				"and the trusts and [capaths] on the KDCs", home, realm)
+		} else if err != nil {
 			return nil, err
 		}
 	}
 	return k.exchange(tgt, principal{[]string{c.login.Service, host}, realm})
-}
-
-func (k kdc) exchange(tgt *ticket, service principal) (*ticket, error) {
-	c := k.client(tgt.client, tgt.key)
-	defer c.Destroy() // stops the renewal of referral tickets
-	_, reply, err := c.TGSREQGenerateAndExchange(service.name(), service.realm, tgt.Ticket, tgt.key, false)
-	return &ticket{reply.Ticket, tgt.client, reply.DecryptedEncPart.Key, reply.DecryptedEncPart.EndTime}, err
 }
 
 // remedies translate the library's errors, which carry the KDC's code only as text.
@@ -183,6 +181,8 @@ var remedies = [][2]string{
 	{"KDC_ERR_C_PRINCIPAL_UNKNOWN", "the KDC does not know the client's principal (KDC_ERR_C_PRINCIPAL_UNKNOWN)"},
 	{"KDC_ERR_PREAUTH_FAILED", "the KDC refused the keytab's key (KDC_ERR_PREAUTH_FAILED): export the current key"},
 	{"error decrypting EncPart of AS_REP", "the keytab's key is not the KDC's: export the current key"},
+	{"KDC_ERR_ETYPE_NOSUPP", "the client's account, the broker's or a trust has no permitted encryption type " +
+		"(KDC_ERR_ETYPE_NOSUPP), and RC4 session keys are not supported: enable AES for it" + inActiveDirectory},
 	{"KRB_AP_ERR_SKEW", "this machine's clock differs from the KDC's (KRB_AP_ERR_SKEW): synchronize the clocks"},
 	{"KRB_AP_ERR_TKT_EXPIRED", "the ticket-granting ticket has expired (KRB_AP_ERR_TKT_EXPIRED): run kinit"},
 }

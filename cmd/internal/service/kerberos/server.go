@@ -17,7 +17,9 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
-const enableAES = "enable an AES type in the KDC that the broker's permitted_enctypes includes"
+const inActiveDirectory = " (in Active Directory: msDS-SupportedEncryptionTypes)"
+
+const enableAES = "enable an AES type in the KDC that the broker's permitted_enctypes includes" + inActiveDirectory
 
 // ErrListener marks the failure of a listener to offer GSSAPI.
 var ErrListener = errors.New("cannot use Kerberos")
