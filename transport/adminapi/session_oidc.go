@@ -104,12 +104,21 @@ func explainProvider(err error) error {
 	return &apiError{Status: http.StatusBadGateway, What: "cannot use the identity provider", Why: err.Error()}
 }
 
+// microsoftGraphID is the audience of Entra ID's access tokens if the scopes name no other API.
+const microsoftGraphID = "00000003-0000-0000-c000-000000000000"
+
 func rejectedToken(token string) error {
 	e := refuse(http.StatusUnauthorized, "the broker rejected the identity provider's token",
 		"compare its issuer and audience with sasl.oauthbearer.expected.*; the broker's log has the reason")
 	if oidc.Claims(token) == nil {
 		e.Why = "the access token is not a JSON Web Token"
 		e.Next = "request an audience with console.oidc.parameters, or set console.oidc.token=id"
+	}
+	audience, _ := oidc.Claims(token)["aud"].(string)
+	if audience == microsoftGraphID || strings.HasPrefix(audience, "https://graph.microsoft.") {
+		e.Why = "Entra ID issued the access token for Microsoft Graph, and only Graph can verify its signature"
+		e.Next = "add a scope of the broker's application, such as api://APP_ID/.default, to console.oidc.scopes, " +
+			"or set console.oidc.token=id"
 	}
 	return e
 }
