@@ -54,7 +54,8 @@ func rootCommand(a *shell.App) *cobra.Command {
 	a.TLS.Register(f)
 	a.SASL.Register(f)
 	a.Connection.Register(f)
-	shell.CompleteWords(root, "sasl-mechanism", "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER")
+	shell.CompleteWords(root, "sasl-mechanism", "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER", "GSSAPI",
+		"AWS_MSK_IAM")
 	_ = root.RegisterFlagCompletionFunc("profile", a.CompleteProfiles)
 	_ = root.RegisterFlagCompletionFunc("property", shell.CompleteProperties)
 	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = strings.Contains(secureFlags, "--"+flag.Name+" ") })
@@ -112,7 +113,7 @@ const secureHelp = `Flags of every command that connects to a broker or a Connec
   --tls-skip-verify      skip server certificate verification (insecure)
   --user NAME            authenticate as this user; the password comes from --password, the first line of
                          --password-file FILE, $TROUPE_PASSWORD or a prompt, in that order
-  --sasl-mechanism M     SCRAM-SHA-256 (default), SCRAM-SHA-512, PLAIN or OAUTHBEARER
+  --sasl-mechanism M     SCRAM-SHA-256 (default), SCRAM-SHA-512, PLAIN, OAUTHBEARER, GSSAPI or AWS_MSK_IAM
 
 -X KEY=VALUE and --config FILE take Kafka client properties; 'troupe profile properties' lists them.
 'troupe profile create NAME' saves a connection. 'troupe profile --help' explains the precedence.`
