@@ -3,8 +3,10 @@ package mirror
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 )
 
 // takes reports whether a topic of the source is copied.
@@ -15,6 +17,9 @@ func (f *flow) topicExclusion(topic string) string {
 	switch {
 	case f.policy.Internal(topic):
 		return "it has the name of an internal topic"
+	case strings.HasPrefix(topic, "__") && link.ServiceOf(topic) != "" && // MirrorMaker 2 copies the others
+		!slices.Contains(f.config.List("topics"), topic):
+		return "it is internal to " + link.ServiceOf(topic)
 	case f.policy.Returns(f.target, topic):
 		return "it was copied from the target"
 	case f.topics.takes(topic) || f.config.Bool("heartbeats.replication.enabled") && f.endless(topic):

@@ -94,8 +94,8 @@ func (o Options) config() (cfg link.Config, _ error) {
 		if len(o.Topics) > 0 && !matchers[0].MatchString(name) && name != link.SchemasTopic {
 			return "not selected by --topics"
 		}
-		if why := serviceTopic(name); why != "" && !slices.Contains(o.Topics, name) {
-			return why
+		if owner := link.ServiceOf(name); owner != "" && !slices.Contains(o.Topics, name) {
+			return "internal to " + owner + "; to copy it, give its exact name in --topics"
 		}
 		return excluded(matchers[1], "--exclude-topics")(name)
 	}

@@ -11,25 +11,19 @@ import (
 
 // service is a product with the Kafka API and state of its own.
 type service struct {
-	name string
+	name string // as in link.ServiceOf
 	// signs matches a broker's host, the cluster ID, or the client's SASL mechanism or user.
 	signs *regexp.Regexp
-	// topics are written by the service itself, and its customer cannot stop that. Those of hosted connectors, ksqlDB
-	// and schema registries hold the customer's data, and are not among them.
-	topics *regexp.Regexp
-	rules  string // the access rules that the Kafka API does not show
+	rules string // the access rules that the Kafka API does not show
 }
 
 var services = []service{{
-	name:   "Amazon MSK",
-	signs:  regexp.MustCompile(`\.kafka(-serverless)?\.[a-z0-9-]+\.(amazonaws\.|api\.aws$)|^AWS_MSK_IAM$`),
-	topics: regexp.MustCompile(`^__amazon_msk_canary(_state)?$`),
-	rules:  "IAM policies and the SCRAM users in Secrets Manager",
+	name:  "Amazon MSK",
+	signs: regexp.MustCompile(`\.kafka(-serverless)?\.[a-z0-9-]+\.(amazonaws\.|api\.aws$)|^AWS_MSK_IAM$`),
+	rules: "IAM policies and the SCRAM users in Secrets Manager",
 }, {
 	name:  "Confluent",
 	signs: regexp.MustCompile(`\.confluent\.cloud$|^lkc-[a-z0-9]+$`),
-	topics: regexp.MustCompile(
-		`^(_confluent-(metrics|telemetry-metrics|link-metadata)|_confluent_balancer_.+|__internal_confluent_only_.+)$`),
 	rules: "role bindings (RBAC) and API keys",
 }, {
 	name:  "Azure Event Hubs",
@@ -40,24 +34,12 @@ var services = []service{{
 	signs: regexp.MustCompile(`\.aivencloud\.com$`),
 	rules: "Aiven ACLs and service users",
 }, {
-	name:   "Redpanda",
-	signs:  regexp.MustCompile(`\.redpanda\.com$|^redpanda\.[0-9a-f-]{36}$`),
-	topics: regexp.MustCompile(`^(__?redpanda_e2e_probe|_redpanda\.(audit_log|transform_logs)|__redpanda\..+)$`),
-	rules:  "role memberships (RBAC)",
+	name:  "Redpanda",
+	signs: regexp.MustCompile(`\.redpanda\.com$|^redpanda\.[0-9a-f-]{36}$`),
+	rules: "role memberships (RBAC)",
 }}
 
-func (s service) owns(topic string) bool { return s.topics != nil && s.topics.MatchString(topic) }
-
-// serviceTopic returns why a topic is left out, or "". It depends only on the name, so that all steps agree, also
-// while the source is down.
-func serviceTopic(name string) string {
-	for _, s := range services {
-		if s.owns(name) {
-			return "internal to " + s.name + "; to copy it, give its exact name in --topics"
-		}
-	}
-	return ""
-}
+func (s service) owns(topic string) bool { return link.ServiceOf(topic) == s.name }
 
 // serviceGroup returns why a group is left out, or "".
 func serviceGroup(name string) string {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
@@ -28,6 +29,10 @@ func TestServicesOwnTopicsAndGroupsAreLeftOut(t *testing.T) {
 	must(t, err)
 	contains(t, plan.Items.In(link.LeftOut), "internal to Amazon MSK", "canary.group", "IAM policies", "RBAC")
 	j.copy()
+	other := j.old.client(kgo.ConsumerGroup("other"), kgo.ConsumeTopics(canary), kgo.DisableAutoCommit())
+	must(t, other.PollFetches(t.Context()).Err())
+	j.move(j.open().Cutover, link.Move{}, "the group has members") // it is still a cutover of everything
+	other.Close()
 	contains(t, j.move(j.open().Cutover, link.Move{}).Items, "IAM policies")
 	equal(t, j.new.read(canary), "no topic")
 	equal(t, j.new.read(audit)+j.new.read(connectors), "0a0a")

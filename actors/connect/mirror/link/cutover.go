@@ -171,7 +171,7 @@ func (c *cutover) observe(ctx context.Context) (activity, error) {
 		return activity{}, err
 	}
 	a, err := observeActivity(ctx, c.source, sources(v.in(following)), c.Applications, c.wantsGroup)
-	if c.all() && !c.ReadACLs && len(v.in(excluded)) == 0 && len(a.ends) > 0 {
+	if c.all() && !c.ReadACLs && !v.excludesApplications() && len(a.ends) > 0 {
 		a.busy = append(a.busy, a.others...)
 	}
 	c.pairs, c.out.Groups, c.out.Mirrored = nil, append([]string{}, collect.SortedKeys(a.groups)...), []string{}
