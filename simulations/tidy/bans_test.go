@@ -53,6 +53,7 @@ var grants = []struct{ where, what, why string }{
 	{"cluster/membership/carrier.go", "select", "a full channel loses hints instead of blocking who brings them"},
 	{"partition/internal/remote/cache/cache.go", "sync.Mutex",
 		"readers on any goroutine share the index of cached chunks"},
+	{"partition/internal/remote/bucket/suspects.go", "sync.Mutex", "every actor that reads the store adds to them"},
 	{"partition/internal/remote/synthetic", "os",
 		"a command that writes a bucket for benchmarks; no broker imports it"},
 	{"partition/internal/remote/tiering/page.go", "sync", "a pool of gzip writers (sync.Pool only)"},

@@ -97,6 +97,7 @@ var tieringAdvice = map[status.TieringProblemKind]string{
 		"if it is lost, continue with what is left and what the backup has: troupe cluster tiering claim",
 	"corrupt":      repairsItself + "restore the object or an earlier version of it",
 	"missing":      repairsItself + "restore the object or an earlier version of it; check the store's lifecycle rules",
+	"unchecked":    "run 'troupe cluster upgrade', after which the cluster changes only one store",
 	"move_blocked": "change what the reason names; the cluster keeps its present store meanwhile",
 	"lost": repairsItself + "accept the loss by deleting the records up to the end of the gap: " +
 		"troupe topic trim TOPIC -p PARTITION --to OFFSET",

@@ -119,8 +119,8 @@ func tieringClaim(a *shell.App) *cobra.Command {
 		Long: "Only one cluster writes to an object store. A cluster that was restored from a backup or copied, or\n" +
 			"that finds the store's catalog incomplete, only reads until you claim the store for it.\n\n" +
 			"Any other cluster that uses the store then becomes read-only: it uploads and deletes nothing. Data\n" +
-			"that is missing from the store comes back only from the backup, so check remote.storage.url and restore\n" +
-			"the store first. It needs ALTER on the cluster.",
+			"that is missing from the store comes back only from the backup, so check remote.storage.url\n" +
+			"and restore the store first. It needs ALTER on the cluster.",
 		Example: "  troupe cluster tiering claim --dry-run",
 	}
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")

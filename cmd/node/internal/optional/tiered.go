@@ -139,8 +139,9 @@ func (r *Tiered) moveObstacle(img *image.Image) string {
 	}
 	for t := range img.EachTopic {
 		if config.IsIceberg(t.Config) {
+			store := strings.TrimSuffix(r.stores.TieredURL(), "/")
 			return fmt.Sprintf("Iceberg tables do not move with the store: set %s=%s/iceberg to keep them there, or "+
-				"to another place to build them again", config.IcebergURL, strings.TrimSuffix(r.stores.TieredURL(), "/"))
+				"to another place to build them again", config.IcebergURL, store)
 		}
 	}
 	return ""

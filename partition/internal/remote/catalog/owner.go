@@ -113,7 +113,7 @@ func (a *actor) reportOwner(meta Metadata) {
 		foreign = errElsewhere(meta, fmt.Sprintf("the nodes %v still name the active one",
 			tiering.Users(meta.Active, meta.Nodes())))
 	}
-	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign))
+	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign, errUnchecked(meta)))
 }
 
 // whyForeign describes a catalog that the cluster does not own. It returns nil while the metadata may only be behind.

@@ -74,6 +74,21 @@ func errElsewhere(meta Metadata, why string) error {
 		strings.Join(meta.Active.Locations, " or "), meta.location(), why)}
 }
 
+// errUnchecked is the problem of nodes that may write to two copies of a store, because nothing records entries.
+func errUnchecked(meta Metadata) error {
+	if meta.Records || meta.Nodes == nil {
+		return nil
+	}
+	for _, n := range meta.Nodes() {
+		if other := meta.Active.UsedBy(n.StoreLocations); other != "" && other != meta.location() {
+			return &bucket.Error{Kind: bucket.Unchecked, Reason: fmt.Sprintf(
+				"this broker uses %s and node %d uses %s; unless these are the same store, records can be lost",
+				meta.location(), n.Node, other)}
+		}
+	}
+	return nil
+}
+
 // isRecorded reports whether a node may act on a catalog of its cluster.
 func (a *actor) isRecorded(meta Metadata, c *tiering.Catalog) bool {
 	return !meta.Records || a.recorded == c.ID || c.Standing(meta.Active) == tiering.Recorded

@@ -21,7 +21,7 @@ type Metadata struct {
 	Position  protocol.MetadataPosition
 	Includes  func(protocol.MetadataPosition) bool
 	Store     protocol.RemoteStore
-	// Records says that the feature level has an active store. The functions below it may be nil otherwise.
+	// Records says that the feature level has an active store.
 	Records bool
 	Active  protocol.ActiveStore
 	// Stores are this node's, and Nodes returns those of all registered nodes.
