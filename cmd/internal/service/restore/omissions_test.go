@@ -88,7 +88,8 @@ func TestTheBackupKeepsWhatTieredStorageHasLost(t *testing.T) {
 		"with a new upload": {lost: "topics shared", secret: "t"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := start(t, troupetest.Set("log.retention.check.interval.ms", "20"))
+			w := start(t, troupetest.Set("log.retention.check.interval.ms", "20"),
+				troupetest.Set("backup.interval.ms", "10")) // to meet the states in the middle of a claim
 			w.create("t", 1, "remote.storage.enable=true", "local.retention.ms=1")
 			w.produce("t", numbers(0, 100)...)
 			w.until("no record is local", func() bool {
@@ -114,7 +115,6 @@ func TestTheBackupKeepsWhatTieredStorageHasLost(t *testing.T) {
 			req.AllowDamage = true
 			p, err := w.plan(req)
 			w.must(err)
-			t.Log(p.Omitted)
 			if p.Topics[0].Offsets != 100 || len(p.Damage) > 0 {
 				t.Errorf("%+v", p.Plan)
 			}

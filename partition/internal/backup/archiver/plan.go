@@ -98,7 +98,7 @@ func (a *agent) worksOf(p *plan, h *view.Handle, v *view.View, d *draft) []*work
 		}
 		return []*work{a.sessionWork(p, v, d, m)}
 	}
-	if v.HighWatermark < v.EpochStartOffset || v.CheckStart() != protocol.None ||
+	if v.HighWatermark < v.EpochStartOffset || !knowsStart(v) ||
 		a.prepare(p, h, v, d, v.LogStartOffset) != nil {
 		return nil
 	}

@@ -108,7 +108,7 @@ func (m *marked) take(h *view.Handle, v *view.View, mark int) {
 		m.err = errLeaderChanged
 	case v.HighWatermark < v.EpochStartOffset:
 		m.err = errUnsettled
-	case m.first.CheckStart() != protocol.None:
+	case !knowsStart(m.first):
 		m.err = errors.New("its start offset is not known, because tiered storage is unavailable")
 	case mark >= 0:
 		m.window.Marks[mark] = v.HighWatermark

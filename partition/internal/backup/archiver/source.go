@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
@@ -53,12 +54,22 @@ func (w *work) noteFailure() {
 	}
 }
 
-// isLost reports whether tiered storage has given up an offset.
+// isLost reports whether tiered storage has given up an offset, or is about to after a claim.
 func isLost(v *view.View, offset int64) bool {
 	r := view.OfView(v).Remote
 	if r == nil || r.Head == nil {
 		return false
 	}
 	i := tiering.Find(r.Head.Extents, offset)
-	return i < len(r.Head.Extents) && r.Head.Extents[i].IsLost()
+	if i == len(r.Head.Extents) {
+		return offset < v.LocalStartOffset()
+	}
+	return r.Head.Extents[i].IsLost()
+}
+
+// knowsStart reports whether the records below the log start offset were deleted. If a catalog that the cluster does
+// not own lacks the partition, they may be lost instead, and the backup must keep them.
+func knowsStart(v *view.View) bool {
+	r := view.OfView(v).Remote
+	return v.CheckStart() == protocol.None && (r == nil || r.Head != nil || r.Deleted >= v.LogStartOffset)
 }
