@@ -84,6 +84,16 @@ func (v *View) Local() *View {
 	return &local
 }
 
+// For returns a view whose remote reads count towards a reader's fair share.
+func (v *View) For(r cache.Reader) *View {
+	if v.internal.Remote == nil {
+		return v
+	}
+	own := *v
+	own.internal.reader = r
+	return &own
+}
+
 // RemoteRange is a range of offsets. End is exclusive.
 type RemoteRange struct{ Start, End int64 }
 
@@ -161,6 +171,7 @@ func (v *View) locate(q cache.Query) (storage.Span, protocol.Code) {
 			return storage.Span{}, code
 		}
 		remote := q
+		remote.Reader = v.internal.reader
 		remote.UpTo = min(q.UpTo, localStart)
 		span, last, err := r.Cache.Locate(r.Head, remote)
 		if err != nil || span.Len > 0 {
@@ -174,7 +185,7 @@ func (v *View) locate(q cache.Query) (storage.Span, protocol.Code) {
 	}
 	span, err := find(max(q.Offset, localStart), q.UpTo, q.MaxBytes)
 	if err == nil && span.Len == 0 && emptied >= 0 {
-		span, code := v.locate(cache.Query{Offset: emptied, UpTo: q.UpTo})
+		span, code := v.locate(cache.Query{Offset: emptied, UpTo: q.UpTo, Committed: q.Committed})
 		span.Bare = span.Len > 0
 		return span, code
 	}
@@ -221,7 +232,7 @@ func (v *View) Locate(from, upTo int64, maxBytes int) storage.Span {
 	if from < v.LogStartOffset {
 		return storage.Span{}
 	}
-	span, _ := v.locate(cache.Query{Offset: from, UpTo: upTo, MaxBytes: maxBytes})
+	span, _ := v.locate(cache.Query{Offset: from, UpTo: upTo, MaxBytes: maxBytes, Again: true})
 	return span
 }
 
@@ -234,12 +245,9 @@ func (v *View) searchRemote(u record.Unpacking, ts, bound int64) (cache.Stamped,
 	if code := v.checkRemote(); code != protocol.None {
 		return cache.NoRecord, code
 	}
-	if ts < 0 {
-		found, err := r.Cache.MaxTimestamp(r.Head, u, v.LogStartOffset, upTo)
-		return found, remoteCode(err)
-	}
-	found, err := r.Cache.OffsetForTimestamp(r.Head, u, v.LogStartOffset, upTo, ts)
-	if err == nil && found == cache.NoRecord && r.Head.End < upTo {
+	found, err := r.Cache.Search(r.Head, v.internal.reader, u,
+		cache.Search{From: v.LogStartOffset, UpTo: upTo, AtLeast: ts})
+	if err == nil && ts >= 0 && found == cache.NoRecord && r.Head.End < upTo {
 		return found, protocol.KafkaStorageError // the leader has yet to record the offsets between the tiers
 	}
 	return found, remoteCode(err)

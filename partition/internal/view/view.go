@@ -65,6 +65,7 @@ type ViewInternals struct {
 	Matched  protocol.LeaderEpoch // the last epoch whose leader had this log since it was opened
 	Corrupt  *CorruptLog          // with Err
 	Remote   *Remote              // nil unless the topic is tiered
+	reader   cache.Reader         // see For
 }
 
 // OfView returns the internal fields of v. They must not change once v is published.
@@ -136,7 +137,8 @@ func (v *View) Fetch(offset int64, maxBytes int, committed bool) (storage.Span, 
 	if offset >= bound {
 		return storage.Span{}, protocol.None
 	}
-	span, code := v.locate(cache.Query{Offset: offset, UpTo: bound, MaxBytes: maxBytes, Records: true})
+	q := cache.Query{Offset: offset, UpTo: bound, MaxBytes: maxBytes, Records: true, Committed: committed}
+	span, code := v.locate(q)
 	if code == Downloading { // AwaitRecords for the offset ends when it is here
 		code = protocol.None
 	}

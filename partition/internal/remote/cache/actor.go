@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
@@ -17,12 +17,14 @@ import (
 const (
 	// lookEvery is how long a reader waits at most before it looks at its partition again, which may have a new head.
 	lookEvery = 100 * time.Millisecond
+	// forgetEvery is the interval at which readers and entries expire.
+	forgetEvery = time.Second
 	// waitersMax bounds the readers that wait. Further ones poll.
 	waitersMax = 100_000
 	// problemKept is how long a failed request is reported if no other follows.
 	problemKept = 30 * time.Second
 
-	taskDownload = "download"
+	taskDownload, taskCache = "download", "cache"
 )
 
 // Await is an AwaitRecords for an offset below the local log. Head may be nil.
@@ -30,9 +32,15 @@ type Await struct {
 	*protocol.AwaitRecords
 	Head *tiering.Head
 	UpTo int64
+
+	awaited *entry // nil if it is not known
 }
 
-type look struct{}
+type (
+	look     struct{}
+	quotaDue struct{}
+	expiry   struct{}
+)
 
 // downloader fills and empties the cache.
 type downloader struct {
@@ -40,17 +48,16 @@ type downloader struct {
 	*bucket.Problems
 	ctx   *actors.Context
 	store bucket.Client
-	quota bucket.Quota
+	disk
 
-	emptied       bool // the files of an earlier process are gone
-	downloads     int  // in flight
-	chunks, pages int  // loading or ready
-	files         uint64
-	waiters       []*Await
-	finished      bool // a download has, in this turn
-	lookAt        time.Duration
-	failedAt      time.Duration
-	broken        []*entry // reported
+	emptied  bool     // the files of an earlier process are gone
+	lists    []*entry // ready
+	waiters  []*Await
+	finished bool // a download has, in this turn
+	failedAt time.Duration
+	broken   []*entry // reported
+	// The timers that are set.
+	looking, throttled, expiring bool
 }
 
 // Spec returns that of the cache's actor. The name must be that of Config.PID.
@@ -80,55 +87,118 @@ func (d *downloader) Receive(ctx *actors.Context, msg any) {
 		}
 	case discarded:
 		d.lock()
-		if d.entries[keyOf(m.extent)] == m.entry && m.state == ready {
+		if m.state == ready {
 			d.evict(m.entry)
 		}
 		d.unlock()
 	case look:
-		d.lookAt = 0
+		d.looking = false
 		for _, w := range d.waiters {
 			d.release(w)
 		}
 		d.waiters = nil
+	case quotaDue:
+		d.throttled = false
+	case expiry:
+		d.expiring = false
 		d.forget()
 	}
 }
 
 // EndTurn releases the readers that can go on, and begins downloads.
-func (d *downloader) EndTurn(ctx *actors.Context) {
+func (d *downloader) EndTurn(*actors.Context) {
 	if d.finished {
 		d.finished = false
-		d.waiters = slices.DeleteFunc(d.waiters, func(w *Await) bool {
-			pending := d.pending(w)
-			if !pending {
-				d.release(w)
-			}
-			return !pending
-		})
+		d.releaseReady()
 	}
+	limits := d.limits()
 	d.lock()
-	var begun []*entry
-	if d.emptied {
-		begun = d.admit(ctx.Mono())
-	}
-	waiting := len(d.queue) > 0 || len(d.broken) > 0
+	d.schedule.limits = limits
+	p := d.plan()
+	spills := d.relieve(p.needsMemory)
+	d.Size.Store(d.schedule.size)
+	busy := d.schedule.queued > 0 || len(d.waiters) > 0
+	used := len(d.readers) > 0 || len(d.inMemory) > 0
 	d.unlock()
-	for _, en := range begun {
+	d.removeFiles()
+	for _, en := range spills {
+		d.spill(en)
+	}
+	for _, en := range p.begin {
 		d.download(en)
 	}
 	d.reportBroken()
-	if d.lookAt == 0 && (waiting || len(d.waiters) > 0 || len(d.List()) > 0) {
-		d.lookAt = ctx.Mono() + lookEvery
-		ctx.After(lookEvery, look{})
+	if busy {
+		d.setTimer(&d.looking, lookEvery, look{})
 	}
+	if p.wait > 0 {
+		d.setTimer(&d.throttled, min(p.wait, lookEvery), quotaDue{})
+	}
+	if used || len(d.broken) > 0 || len(d.List()) > 0 {
+		d.setTimer(&d.expiring, forgetEvery, expiry{})
+	}
+}
+
+func (d *downloader) setTimer(set *bool, after time.Duration, msg any) {
+	if !*set {
+		*set = true
+		d.ctx.After(after, msg)
+	}
+}
+
+func (d *downloader) limits() limits {
+	l := limits{sizeMax: d.Bytes, memoryMax: memoryBytesMax}
+	l.downloadsMax, l.rate = d.Limits()
+	if d.MemoryLimit > 0 {
+		l.memoryMax = min(l.memoryMax, d.MemoryLimit/memoryDivisor)
+	}
+	if d.diskFailed {
+		l.sizeMax = min(l.sizeMax, l.memoryMax/4*3)
+	}
+	return l
+}
+
+// plan carries out the evictions of the schedule's next plan. The caller holds the lock.
+func (d *downloader) plan() plan {
+	if !d.emptied {
+		return plan{}
+	}
+	d.evictPassed()
+	p := d.schedule.plan(d.ctx.Mono())
+	for _, en := range p.evict {
+		d.drop(en)
+	}
+	return p
 }
 
 func (d *downloader) pending(w *Await) bool {
 	if w.Head == nil {
 		return true
 	}
-	_, _, err := d.find(w.Head, Query{Offset: max(w.Offset, w.Head.Start), UpTo: w.UpTo, Records: true})
-	return errors.Is(err, ErrPending)
+	d.lock()
+	defer d.unlock()
+	q := Query{Offset: max(w.Offset, w.Head.Start), UpTo: w.UpTo, Records: true}
+	var err error
+	w.awaited, _, err = access{Cache: d.Cache, head: w.Head}.find(q)
+	// If nothing is queued for it, a page has just arrived, or else its queue may be full.
+	return errors.Is(err, ErrPending) && (w.awaited != nil || d.schedule.queued >= queuedEachMax)
+}
+
+// releaseReady releases the readers whose download has ended. After a page, they request its chunk themselves.
+func (d *downloader) releaseReady() {
+	var released []*Await
+	d.lock()
+	d.waiters = slices.DeleteFunc(d.waiters, func(w *Await) bool {
+		ended := w.awaited != nil && w.awaited.state > loading
+		if ended {
+			released = append(released, w)
+		}
+		return ended
+	})
+	d.unlock()
+	for _, w := range released {
+		d.release(w)
+	}
 }
 
 func (d *downloader) release(w *Await) {
@@ -136,45 +206,43 @@ func (d *downloader) release(w *Await) {
 }
 
 func (d *downloader) download(en *entry) {
-	_, rate := d.Limits()
-	d.files++
-	file := DirName + "/" + strconv.FormatUint(d.files, 10)
-	d.store.After(d.quota.Reserve(d.ctx.Mono(), int64(en.extent.Size), rate), func() {
-		if en.extent.IsPage() {
-			d.store.Page(en.partition, en.extent, func(extents []tiering.Extent, err error) {
-				d.finish(en, err, func() { en.extents = extents })
+	e := en.extent
+	if e.IsPage() {
+		d.store.Page(en.partition, e, func(extents []tiering.Extent, err error) {
+			d.finish(en, err, func() {
+				en.extents = extents
+				d.addList(en)
 			})
+		})
+		return
+	}
+	d.lock()
+	fast := en.window > windowFirst
+	d.unlock()
+	var x *index
+	memory := buffer.Get(int(e.Size), nil) // not reused after an error, because the request may still write to it
+	data := memory.Bytes()[:e.Size]
+	read := func(done func(error)) { d.store.ReadAt(e.Key(en.partition), int64(e.Position), data, done) }
+	check := func(done func(error)) {
+		d.store.Offload(func() (err error) {
+			if x, err = en.decode(data, fast); err != nil {
+				return fmt.Errorf("%s: %w", e.Key(en.partition), err)
+			}
+			return nil
+		}, done)
+	}
+	bucket.Steps(func(err error) {
+		if en.parent != nil && bucket.IsDamage(err) {
+			d.unsplit(en)
 			return
 		}
-		var x *index
-		d.store.Chunk(en.partition, en.extent, func(c tiering.Chunk) error {
-			x = newIndex(c)
-			return d.write(file, c.Batches)
-		}, func(err error) { d.finish(en, err, func() { en.index, en.file = x, file }) })
-	})
-}
-
-// errLocal marks a failure of the cache's own disk.
-type errLocal struct{ error }
-
-// write runs outside the actor. Its error wraps nothing, because it says nothing about the store.
-func (d *downloader) write(name string, data []byte) error {
-	f, err := d.FS.Create(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		if err = d.FS.Mkdir(DirName); err == nil || errors.Is(err, fs.ErrExist) {
-			f, err = d.FS.Create(name)
-		}
-	}
-	if err == nil {
-		_, err = f.WriteAt(data, 0)
-		if err = errors.Join(err, f.Close()); err != nil {
-			_ = d.FS.Remove(name) // else the next start does it
-		}
-	}
-	if err != nil {
-		return errLocal{fmt.Errorf("writing to the remote cache: %v", err)}
-	}
-	return nil
+		d.Bucket.Suspects.Note(en.partition, e, err)
+		d.finish(en, err, func() {
+			en.index = x
+			en.memory = memory
+			d.inMemory = append(d.inMemory, en)
+		})
+	}, read, check)
 }
 
 // finish takes the result of a download.
@@ -183,26 +251,20 @@ func (d *downloader) finish(en *entry, err error, fill func()) {
 	if kind == bucket.Missing {
 		missingIn = d.Catalog.Refresh(d.System)
 	}
-	d.downloads -= 1
 	d.finished = true
 	d.lock()
+	d.schedule.finish(d.ctx.Mono(), en, err == nil)
 	if err == nil {
 		fill()
-		en.state = ready
 		en.err = nil
 		en.broken = false
 	} else {
-		d.account(en, -1)
 		if !errors.Is(en.err, fs.ErrNotExist) {
 			en.missingIn = missingIn
 		}
-		en.state = failed
 		en.err = err
 		en.failedAt = d.ctx.Mono()
 		en.broken = kind == bucket.Corrupt || kind == bucket.Missing && en.broken
-		if errors.As(err, &errLocal{}) { // the disk may be full
-			d.evictAll()
-		}
 	}
 	d.unlock()
 	switch {
@@ -243,20 +305,29 @@ func (d *downloader) reportBroken() {
 	}
 }
 
-// forget drops the failures that no reader cares about any more.
+// forget drops the readers that have left, and the requests and failures that no reader cares about any more.
 func (d *downloader) forget() {
 	now := d.ctx.Mono()
 	if now-d.failedAt >= problemKept {
 		d.Report(d.ctx, taskDownload, nil)
 	}
-	if len(d.broken) == 0 && d.failedAt == 0 {
-		return
+	if now-d.diskFailedAt >= problemKept {
+		d.Report(d.ctx, taskCache, nil)
 	}
 	d.lock()
 	defer d.unlock()
+	for _, r := range d.schedule.expire(now) {
+		delete(d.readers, r.id)
+	}
 	for k, en := range d.entries {
-		if en.state == failed && !en.broken && now-en.usedAt >= inUse {
+		unused := now - en.usedAt
+		if !en.broken && (en.state == failed && unused >= inUse || en.state == queued && unused >= readerKept) {
 			delete(d.entries, k)
 		}
+	}
+	if len(d.readers) == 0 {
+		d.trimLists(listsIdleMax)
+		d.searched = map[searchKey]Stamped{}
+		d.gaps = map[gapKey]gap{}
 	}
 }

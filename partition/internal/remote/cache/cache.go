@@ -18,14 +18,10 @@ import (
 const (
 	// DirName is the cache's folder in a log directory.
 	DirName = "remote-cache"
-	// chunksMax and pagesMax bound the entries, which have indexes in memory. queuedMax bounds those that wait.
-	chunksMax, pagesMax, queuedMax = 8192, 512, 16384
 	// windowFirst and windowMax are the numbers of chunks that are read ahead.
 	windowFirst, windowMax = 2, 16
-	// A reader that has passed scanDepth chunks is a scan. passedBytesMax bounds the chunks that scans leave behind.
-	scanDepth, passedBytesMax = 8, 128 << 20
-	// inUse is how long an entry counts as wanted after a reader has asked for it.
-	inUse = 5 * time.Second
+	// A reader that has passed scanBytes of a partition is a scan, whose chunks are not kept.
+	scanBytes = 16 << 20
 	// retryAfter is how long a failed download is not repeated.
 	retryAfter = time.Second
 )
@@ -40,8 +36,10 @@ type Config struct {
 	FS      env.FS // of a log directory
 	Bucket  *bucket.Bucket
 	Catalog *catalog.Handle
-	// Bytes bounds the files, but one chunk always fits.
+	// Bytes bounds the chunks, in files or in memory, but one always fits.
 	Bytes int64
+	// MemoryLimit is that of the process in bytes, if it is positive.
+	MemoryLimit int64
 	// Limits returns the number of concurrent downloads and their bytes per second, on any goroutine.
 	Limits func() (downloads int, rate int64)
 }
@@ -52,18 +50,45 @@ type Cache struct {
 	Problems           bucket.Problems
 	Size, Hits, Misses atomic.Int64
 
-	mu      sync.Mutex
-	entries map[key]*entry
-	queue   []*entry // to be downloaded, oldest first
-	changed bool     // the actor has work, and has not been told
-	uses    uint64
-	// passed are the chunks that scans have read to their end, oldest first, and passedBytes is their size.
-	passed      []*entry
-	passedBytes int64
+	mu       sync.Mutex
+	entries  map[key]*entry
+	readers  map[readerID]*reader
+	searched map[searchKey]Stamped
+	gaps     map[gapKey]gap
+	schedule schedule
+	passed   []*entry // by scans, and not yet evicted
+	changed  bool     // the actor has work, and has not been told
 }
 
 // New returns an empty cache.
-func New(c Config) *Cache { return &Cache{Config: c, entries: map[key]*entry{}} }
+func New(c Config) *Cache {
+	return &Cache{
+		Config: c, entries: map[key]*entry{}, readers: map[readerID]*reader{},
+		searched: map[searchKey]Stamped{}, gaps: map[gapKey]gap{},
+	}
+}
+
+// readerID has a topic only if it has no name. A client's timestamp lookups do not wait behind its fetches.
+type readerID struct {
+	name, topic string
+	lookups     bool
+}
+
+// reader finds or adds one. The caller holds the lock.
+func (c *Cache) reader(h *tiering.Head, id readerID) *reader {
+	if id.name == "" {
+		id.topic = h.Topic
+	}
+	r := c.readers[id]
+	if r == nil {
+		r = &reader{id: id}
+		c.readers[id] = r
+		c.schedule.readers = append(c.schedule.readers, r)
+		c.changed = true
+	}
+	r.see(c.System.Clock().Mono())
+	return r
+}
 
 type key struct {
 	object   string
@@ -75,7 +100,7 @@ type key struct {
 
 func keyOf(e tiering.Extent) key { return key{e.Object, e.Position, e.End, e.From, e.Aborted} }
 
-// state is that of an entry: queued -> loading -> ready or failed. A failed entry can be queued again.
+// state is that of an entry: queued -> loading -> ready -> evicted, or loading -> failed -> queued.
 type state uint8
 
 const (
@@ -83,18 +108,20 @@ const (
 	loading
 	ready
 	failed
+	evicted
 )
 
-// entry is a chunk or a page. What can change is guarded by Cache.mu.
+// entry is a chunk, a piece of one, or a list: a page or a split chunk. What can change is guarded by Cache.mu.
 type entry struct {
 	partition protocol.TopicPartition
 	topic     string
 	extent    tiering.Extent
+	parent    *entry // of a piece: the split chunk
 
 	state   state
-	extents []tiering.Extent // of a page
+	extents []tiering.Extent // of a list
 	index   *index           // of a chunk
-	file    string
+	content
 
 	// err is that of the last download. It stays during the next.
 	err      error
@@ -104,14 +131,19 @@ type entry struct {
 	// broken says that the store lacks the object or has it wrong, although a current head names it.
 	broken bool
 
-	use      uint64        // orders the entries by their last use
-	usedAt   time.Duration // monotonic
-	demanded bool          // a reader has asked for it, so it is no longer only read ahead
-	finished bool          // the last reader has reached its end
-	awaited  bool          // a reader has asked for it before it was ready
-	reads    int
-	window   int // chunks to read ahead of it; 0 once that is done
-	depth    int // how many chunks its reader has passed before it; 0 once it is in Cache.passed
+	claim
+	pin             pin
+	loader          *reader       // while it is loading
+	resident        bool          // it counts in schedule.memory
+	usedAt, readyAt time.Duration // monotonic
+
+	demanded  bool // a reader has asked for it, so it is no longer only read ahead
+	awaited   bool // a reader has asked for it before it was ready
+	shared    bool // several readers have wanted it at once
+	revisited bool // see Reader.Revisits
+	reads     int
+	window    int   // chunks to read ahead of it; 0 once that is done
+	depth     int64 // how many bytes its reader has passed before it; 0 once it is in Cache.passed
 }
 
 // wake tells the actor that the queue has changed.
@@ -128,42 +160,71 @@ func (c *Cache) unlock() {
 	}
 }
 
-// request returns the entry of an extent if it is ready, and otherwise has it downloaded. window is 0 for a reader that
-// needs it now. The caller holds the lock.
-func (c *Cache) request(h *tiering.Head, e tiering.Extent, window int) (*entry, error) {
+// access is a reader's way through the extents of a head. Its methods need the lock.
+type access struct {
+	*Cache
+	head *tiering.Head
+	by   *reader // nil only looks at what is there
+	// window is that of read-ahead, or 0 for a reader that needs the entry now.
+	window int
+}
+
+// request returns the entry of an extent in a list, which is nil for the head. Unless the entry is ready, it is
+// downloaded, and there is an error. The entry may then be nil.
+func (a access) request(list *entry, e tiering.Extent) (*entry, error) {
 	if e.IsLost() {
 		return nil, &bucket.Error{Kind: bucket.Lost, Reason: "the records are in neither tier"}
 	}
-	now, en := c.System.Clock().Mono(), c.entries[keyOf(e)]
-	if en == nil {
-		if len(c.queue) >= queuedMax {
-			return nil, ErrPending
-		}
-		en = &entry{partition: h.Partition, topic: h.Topic, extent: e, window: max(window, windowFirst)}
-		c.entries[keyOf(e)] = en
-		c.queue = append(c.queue, en)
-		c.changed = true
-		if window == 0 && !e.IsPage() {
-			c.Misses.Add(1)
-		}
-	} else if window == 0 && !en.demanded && !e.IsPage() {
-		c.Hits.Add(1)
-		c.changed = c.changed || en.state == queued
+	en := a.entries[keyOf(e)]
+	switch {
+	case a.by == nil:
+	case en == nil:
+		en = a.add(list, e)
+	default:
+		a.renew(en)
 	}
-	c.uses++
-	en.use = c.uses
-	en.usedAt = now
-	en.demanded = en.demanded || window == 0
-	if en.state == failed && window == 0 && now-en.failedAt >= retryAfter {
-		en.state = queued
-		c.queue = append(c.queue, en)
-		c.changed = true
-	}
-	if en.state == ready {
+	switch {
+	case en == nil:
+		return nil, ErrPending
+	case en.state == ready:
 		return en, nil
 	}
-	en.awaited = en.awaited || window == 0
-	return nil, c.failure(h, en)
+	en.awaited = en.awaited || a.window == 0
+	return en, a.failure(a.head, en)
+}
+
+// add queues a new entry. It returns nil if the reader's queue is full.
+func (a access) add(list *entry, e tiering.Extent) *entry {
+	en := &entry{partition: a.head.Partition, topic: a.head.Topic, extent: e, window: max(a.window, windowFirst)}
+	if list != nil && !list.extent.IsPage() {
+		en.parent = list
+	}
+	a.want(en)
+	if _, ok := a.by.queued[en]; !ok {
+		return nil
+	}
+	a.entries[keyOf(e)] = en
+	if a.window == 0 && !e.IsPage() {
+		a.Misses.Add(1)
+	}
+	return en
+}
+
+func (a access) renew(en *entry) {
+	if a.window == 0 && !en.demanded && !en.extent.IsPage() {
+		a.Hits.Add(1)
+	}
+	if a.window == 0 && en.state == failed && a.by.seenAt-en.failedAt >= retryAfter {
+		en.state = queued
+	}
+	en.shared = en.shared || !en.isIdle() && en.owner != a.by
+	a.want(en)
+}
+
+func (a access) want(en *entry) {
+	if a.schedule.want(a.by.seenAt, a.by, en, a.window == 0) {
+		a.changed = true
+	}
 }
 
 // failure is the error for an entry that is not ready.
@@ -186,81 +247,43 @@ func (c *Cache) failure(h *tiering.Head, en *entry) error {
 	return en.err
 }
 
-// extentAt returns the chunk's extent for an offset below the head's end. The caller holds the lock.
-func (c *Cache) extentAt(h *tiering.Head, offset int64, window int) (tiering.Extent, error) {
-	for extents := h.Extents; ; {
+// chunkAt requests the chunk or piece with an offset. With an error, the entry is nil or the one that is not ready.
+func (a access) chunkAt(offset int64) (en *entry, err error) {
+	for extents := a.head.Extents; ; extents = en.extents {
 		i := tiering.Find(extents, offset)
 		if i == len(extents) {
-			return tiering.Extent{}, &bucket.Error{Kind: bucket.Lost, Reason: "the records are in neither tier"}
+			return nil, &bucket.Error{Kind: bucket.Lost, Reason: "the records are in neither tier"}
 		}
-		if !extents[i].IsPage() {
-			return extents[i], nil
+		en, err = a.request(en, extents[i])
+		if err != nil || !en.isList() {
+			return en, err
 		}
-		page, err := c.request(h, extents[i], window)
-		if err != nil {
-			return tiering.Extent{}, err
-		}
-		extents = page.extents
 	}
 }
 
-// chunkAt returns the entry of the chunk with an offset. The caller holds the lock.
-func (c *Cache) chunkAt(h *tiering.Head, offset int64) (*entry, error) {
-	e, err := c.extentAt(h, offset, 0)
-	if err != nil {
-		return nil, err
-	}
-	return c.request(h, e, 0)
-}
-
-// noteRead counts a read of a chunk up to an offset, and reads ahead for a reader that is more than a single lookup.
-func (c *Cache) noteRead(h *tiering.Head, en *entry, next, upTo int64) {
-	c.lock()
-	defer c.unlock()
-	en.reads++
-	finished := next >= min(en.index.recordsEnd, upTo)
-	c.changed = c.changed || finished && len(c.queue) > 0 // there is room for those that wait
-	en.finished = finished
-	if en.window > 0 && (en.reads > 1 || finished || en.depth > 0) {
-		c.readAhead(h, en, upTo)
-	}
-	if finished && en.depth >= scanDepth {
-		en.depth = 0
-		c.passed = append(c.passed, en)
-		c.passedBytes += cost(en)
-	}
-}
+func (en *entry) isList() bool { return en.extent.IsPage() || en.extents != nil }
 
 // readAhead queues the chunks after one. The window grows only while the reader has to wait, so that a slow reader
 // causes no burst of downloads.
-func (c *Cache) readAhead(h *tiering.Head, en *entry, upTo int64) {
-	window, offset := en.window, en.extent.End
+func (a access) readAhead(en *entry, upTo int64) {
+	a.window = en.window
 	if en.awaited && en.depth > 0 {
-		window = min(4*window, windowMax)
+		a.window = min(4*a.window, windowMax)
 	}
-	for n := 1; n <= window && offset < min(upTo, h.End); n++ {
-		e, err := c.extentAt(h, offset, window)
-		if err != nil {
+	last, depth := en, en.depth
+	for n := 0; n < a.window && last.extent.End < min(upTo, a.head.End); n++ {
+		next, _ := a.chunkAt(last.extent.End) // only queues it
+		if next == nil || next.isList() {
 			return // the next read tries again, when the page is here
 		}
-		_, _ = c.request(h, e, window) // only queues it
-		if next := c.entries[keyOf(e)]; next != nil && next.window > 0 {
-			next.window = max(next.window, window)
-			next.depth = en.depth + n
+		depth += cost(last)
+		if next.window > 0 {
+			next.window = max(next.window, a.window)
+			next.depth = depth
 		}
-		offset = e.End
+		last = next
 	}
 	en.window = 0
-}
-
-// open opens the file of a chunk that was ready a moment ago.
-func (c *Cache) open(en *entry) (env.File, error) {
-	f, err := c.FS.Open(en.file, false)
-	if errors.Is(err, fs.ErrNotExist) {
-		c.discard(en)
-		return nil, ErrPending
-	}
-	return f, err
 }
 
 // discard has the actor forget a chunk whose file is gone or unreadable.

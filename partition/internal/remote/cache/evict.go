@@ -3,173 +3,77 @@ package cache
 import (
 	"cmp"
 	"slices"
-	"time"
 )
 
 // All of this runs in the actor's turn, with the lock held.
 
-// fileBytesMin is what the smallest file takes on a disk.
-const fileBytesMin = 4 << 10
+const (
+	// listsIdleMax bounds the pages and split chunks while nothing is read. Otherwise there is one for each listBytes
+	// of the cache's memory, because every partition that is being read needs its own.
+	listsIdleMax, listBytes = 512, 16 << 10
+	// passedBytesMax bounds the chunks that scans leave behind for other readers.
+	passedBytesMax = 128 << 20
+)
 
-func cost(en *entry) int64 { return max(int64(en.extent.Size), fileBytesMin) }
+// evict removes a ready entry.
+func (d *downloader) evict(en *entry) {
+	d.schedule.remove(en)
+	d.drop(en)
+}
 
-// account counts an entry that begins to load, or with -1 one that no longer takes room.
-func (d *downloader) account(en *entry, sign int) {
-	if en.extent.IsPage() {
-		d.pages += sign
+// drop disposes of an entry that the schedule has removed. A reader that has it open keeps it.
+func (d *downloader) drop(en *entry) {
+	delete(d.entries, keyOf(en.extent))
+	if en.isList() {
 		return
 	}
-	d.chunks += sign
-	d.Size.Add(int64(sign) * cost(en))
+	if en.file != "" {
+		d.garbage = append(d.garbage, en.file)
+	}
+	if unfinished := en.owner != nil && en.needed; (unfinished || en.revisited) && len(en.index.pieces) > 1 {
+		d.addList(en.split())
+	}
 }
 
-// admit takes the entries from the queue whose download can begin: first those that readers wait for.
-func (d *downloader) admit(now time.Duration) (begun []*entry) {
-	if len(d.queue) == 0 {
-		return nil
+func (d *downloader) addList(en *entry) {
+	if limit := max(listsIdleMax, int(d.schedule.memoryMax/listBytes)); len(d.lists) >= limit {
+		d.trimLists(limit / 8 * 7)
 	}
-	d.evictPassed()
-	limit, _ := d.Limits()
-	room := room{downloader: d, now: now}
-	for _, demanded := range []bool{true, false} {
-		if !demanded {
-			limit = max(1, limit-1) // a new reader need not wait for the read-ahead of others
-		}
-		full := false
-		for _, en := range d.queue {
-			if d.downloads >= limit {
-				break
-			}
-			if en.state != queued || en.demanded != demanded || now-en.usedAt >= inUse {
-				continue
-			}
-			if full = full || !room.make(en); !full || en.extent.IsPage() {
-				en.state = loading
-				d.downloads++
-				begun = append(begun, en)
-				d.account(en, 1)
-			}
-		}
-		if full {
-			break
-		}
-	}
-	d.queue = slices.DeleteFunc(d.queue, func(en *entry) bool {
-		if en.state == queued && now-en.usedAt >= inUse {
-			en.state = failed
-			if !en.broken {
-				delete(d.entries, keyOf(en.extent))
-			}
-		}
-		return en.state != queued
-	})
-	return begun
+	d.entries[keyOf(en.extent)] = en
+	d.lists = append(d.lists, en)
 }
 
-// evictPassed keeps a scan from filling the cache. Its files are mostly gone before the kernel writes them to the disk,
-// which leaves that to the producers.
-func (d *downloader) evictPassed() {
-	for d.passedBytes > passedBytesMax || len(d.passed) > chunksMax {
-		en := d.passed[0]
-		d.passed = d.passed[1:]
-		d.passedBytes -= cost(en)
-		if d.entries[keyOf(en.extent)] == en && en.finished {
+// trimLists keeps the n most recently used.
+func (d *downloader) trimLists(n int) {
+	if len(d.lists) <= n {
+		return
+	}
+	slices.SortStableFunc(d.lists, func(a, b *entry) int { return cmp.Compare(b.usedAt, a.usedAt) })
+	for _, en := range d.lists[n:] {
+		if en.state == ready {
 			d.evict(en)
 		}
 	}
+	d.lists = slices.Clone(d.lists[:n])
 }
 
-// room evicts entries for one pass over the queue.
-type room struct {
-	*downloader
-	now    time.Duration
-	listed bool
-	// idle are the ready entries that no reader is working through, least recently used first.
-	idle []*entry
-	// ahead is the size of the chunks that no reader has asked for yet.
-	ahead int64
-}
-
-func (r *room) list() {
-	r.listed = true
-	for _, en := range r.entries {
-		page, stale := en.extent.IsPage(), r.now-en.usedAt >= inUse
-		if (en.state == loading || en.state == ready) && !page && !en.demanded && !stale {
-			r.ahead += cost(en)
-		}
-		if en.state == ready && (page || stale || en.finished || !en.demanded) {
-			r.idle = append(r.idle, en)
+// evictPassed keeps a scan from filling the cache. Only chunks that another read may need stay for a while.
+func (d *downloader) evictPassed() {
+	now, bytes := d.ctx.Mono(), int64(0)
+	for _, en := range slices.Backward(d.passed) {
+		bytes += cost(en)
+		kept := (en.shared || en.revisited) && bytes <= passedBytesMax && now-en.usedAt < inUse
+		if en.state == ready && en.isIdle() && !kept && !en.pin.holds(now) {
+			d.evict(en)
 		}
 	}
-	slices.SortFunc(r.idle, func(a, b *entry) int {
-		return cmp.Or(cmp.Compare(r.worth(a), r.worth(b)), cmp.Compare(a.use, b.use))
-	})
+	d.passed = slices.DeleteFunc(d.passed, func(en *entry) bool { return en.state != ready })
 }
 
-// worth is 1 for a chunk that was read ahead and will be needed soon, else 0.
-func (r *room) worth(en *entry) int {
-	if !en.demanded && !en.extent.IsPage() && r.now-en.usedAt < inUse {
-		return 1
-	}
-	return 0
-}
-
-func (r *room) fits(en *entry) bool {
-	if en.extent.IsPage() {
-		return r.pages < pagesMax
-	}
-	return r.chunks == 0 || r.chunks < chunksMax && r.Size.Load()+cost(en) <= r.Bytes
-}
-
-// make evicts until an entry fits, and reports whether it does. Read-ahead takes at most half of the cache.
-func (r *room) make(en *entry) bool {
-	page := en.extent.IsPage()
-	plenty := page || en.demanded || r.Size.Load()+cost(en) <= r.Bytes/2
-	if plenty && r.fits(en) {
-		return true
-	}
-	if !r.listed {
-		r.list()
-	}
-	if !page && !en.demanded {
-		r.ahead += cost(en)
-		if r.ahead > r.Bytes/2 {
-			return false
+func (d *downloader) evictFiles() {
+	for _, en := range slices.Clone(d.schedule.chunks) {
+		if en.file != "" {
+			d.evict(en)
 		}
-	}
-	for _, victim := range r.idle {
-		if r.fits(en) {
-			break
-		}
-		present := r.entries[keyOf(victim.extent)] == victim
-		if present && victim.extent.IsPage() == page && (en.demanded || r.worth(victim) == 0) {
-			r.evict(victim)
-		}
-	}
-	return page || r.fits(en)
-}
-
-// evict removes a ready entry. A reader that has its file open keeps it.
-func (d *downloader) evict(en *entry) {
-	delete(d.entries, keyOf(en.extent))
-	d.account(en, -1)
-	if en.file != "" {
-		d.ctx.Offload(func() any {
-			_ = d.FS.Remove(en.file) // else the next start does it
-			return nil
-		})
-	}
-}
-
-func (d *downloader) evictAll() {
-	var chunks []*entry
-	for _, en := range d.entries {
-		if en.state == ready && !en.extent.IsPage() {
-			chunks = append(chunks, en)
-		}
-	}
-	slices.SortFunc(chunks, func(a, b *entry) int { return cmp.Compare(a.use, b.use) })
-	for _, en := range chunks {
-		d.evict(en)
 	}
 }

@@ -21,6 +21,7 @@ type index struct {
 	// recordsEnd is the offset after the last batch that has records, and batchesEnd that after the last batch.
 	recordsEnd, batchesEnd int64
 	aborted                []format.AbortedTxn
+	pieces                 []piece
 }
 
 // run is neighbouring batches that begin within runBytes.

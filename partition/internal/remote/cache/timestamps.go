@@ -16,29 +16,33 @@ type Stamped struct{ Offset, Timestamp int64 }
 // NoRecord is the result of a search that has found nothing.
 var NoRecord = Stamped{-1, -1}
 
-// search looks for a record in [from, upTo) by upper bounds of the timestamps: those of pages, chunks and runs.
+// Search asks for the first record in [From, UpTo) whose timestamp is at least AtLeast. If that is negative, it asks
+// for the first one with the highest timestamp.
+type Search struct{ From, UpTo, AtLeast int64 }
+
+type searchKey struct {
+	key
+	Search
+}
+
+// search looks for a record by upper bounds of the timestamps: those of pages, chunks and runs.
 type search struct {
-	cache      *Cache
-	head       *tiering.Head
-	unpacking  record.Unpacking
-	from, upTo int64
-	// atLeast is the timestamp of which the first record is wanted. With latest, the highest one is wanted instead.
-	atLeast int64
-	latest  bool
-	found   Stamped
+	Search
+	cache     *Cache
+	head      *tiering.Head
+	reader    readerID
+	unpacking record.Unpacking
+	latest    bool
+	found     Stamped
 }
 
-// OffsetForTimestamp returns the first record in [from, upTo) whose timestamp is at least ts. Errors are as of Locate.
-func (c *Cache) OffsetForTimestamp(h *tiering.Head, u record.Unpacking, from, upTo, ts int64) (Stamped, error) {
-	s := &search{cache: c, head: h, unpacking: u, from: from, upTo: upTo, atLeast: ts, found: NoRecord}
-	err := s.extents(h.Extents)
-	return s.found, err
-}
-
-// MaxTimestamp returns the first record in [from, upTo) that has the highest timestamp there.
-func (c *Cache) MaxTimestamp(h *tiering.Head, u record.Unpacking, from, upTo int64) (Stamped, error) {
-	s := &search{cache: c, head: h, unpacking: u, from: from, upTo: upTo, latest: true, found: NoRecord}
-	err := s.extents(h.Extents)
+// Search returns a record or NoRecord. Errors are as of Locate.
+func (c *Cache) Search(h *tiering.Head, r Reader, u record.Unpacking, q Search) (Stamped, error) {
+	s := &search{
+		Search: q, cache: c, head: h, reader: readerID{name: r.Name, lookups: true}, unpacking: u,
+		latest: q.AtLeast < 0, found: NoRecord,
+	}
+	err := s.extents(nil, h.Extents)
 	return s.found, err
 }
 
@@ -47,14 +51,14 @@ func (s *search) improves(r Stamped) bool {
 	if s.latest {
 		return r.Timestamp > s.found.Timestamp || r.Timestamp == s.found.Timestamp && r.Offset < s.found.Offset
 	}
-	return r.Timestamp >= s.atLeast && s.found == NoRecord
+	return r.Timestamp >= s.AtLeast && s.found == NoRecord
 }
 
 // each visits the ranges that can have the result, the most promising first.
 func (s *search) each(n int, bound func(i int) (b Stamped, end int64), visit func(i int) error) error {
 	var order []int
 	for i := range n {
-		if b, end := bound(i); end > s.from && b.Offset < s.upTo && s.improves(b) {
+		if b, end := bound(i); end > s.From && b.Offset < s.UpTo && s.improves(b) {
 			order = append(order, i)
 		}
 	}
@@ -72,7 +76,7 @@ func (s *search) each(n int, bound func(i int) (b Stamped, end int64), visit fun
 	return nil
 }
 
-func (s *search) extents(extents []tiering.Extent) error {
+func (s *search) extents(list *entry, extents []tiering.Extent) error {
 	return s.each(len(extents), func(i int) (Stamped, int64) {
 		e := extents[i]
 		if e.IsLost() && !s.latest { // skipping it would skip its records silently
@@ -80,17 +84,41 @@ func (s *search) extents(extents []tiering.Extent) error {
 		}
 		return Stamped{e.Base, e.MaxTimestamp}, e.End
 	}, func(i int) error {
-		s.cache.lock()
-		en, err := s.cache.request(s.head, extents[i], 0)
-		s.cache.unlock()
-		switch {
-		case err != nil:
-			return err
-		case extents[i].IsPage():
-			return s.extents(en.extents)
+		found, err := s.within(list, extents[i])
+		if err == nil && found != NoRecord && s.improves(found) {
+			s.found = found
 		}
-		return s.chunk(en)
+		return err
 	})
+}
+
+// within returns the result for one extent alone.
+func (s search) within(list *entry, e tiering.Extent) (Stamped, error) {
+	c, k := s.cache, searchKey{keyOf(e), Search{max(s.From, e.Base), min(s.UpTo, e.End), s.AtLeast}}
+	c.lock()
+	if found, ok := c.searched[k]; ok {
+		c.unlock()
+		return found, nil
+	}
+	a := access{Cache: c, head: s.head, by: c.reader(s.head, s.reader)}
+	en, err := a.request(list, e)
+	c.unlock()
+	if err != nil {
+		return NoRecord, err
+	}
+	s.found = NoRecord
+	if en.isList() {
+		err = s.extents(en, en.extents)
+		return s.found, err
+	}
+	if err := s.chunk(en); err != nil {
+		return NoRecord, err
+	}
+	c.lock()
+	defer c.unlock()
+	remember(c.searched, k, s.found)
+	a.consume(en, en.index.bytes, true)
+	return s.found, nil
 }
 
 func (s *search) chunk(en *entry) error {
@@ -134,7 +162,7 @@ func (s *search) batches(en *entry, batches []byte) error {
 			continue
 		}
 		err = b.EachTime(s.unpacking, func(offset, timestamp int64) error {
-			if r := (Stamped{offset, timestamp}); offset >= s.from && offset < s.upTo && s.improves(r) {
+			if r := (Stamped{offset, timestamp}); offset >= s.From && offset < s.UpTo && s.improves(r) {
 				s.found = r
 				if !s.latest {
 					return errFound
