@@ -201,8 +201,9 @@ func (s *sharing) look(ctx *actors.Context, f *shareFetching, tp protocol.TopicP
 	limit := min(p.bytesOf(offsets), int64(max(f.MaxBytes-f.bytes, 0)))
 	l := &shareLook{of: f, part: p, keys: next.Keys > 0, read: &protocol.FetchRecords{Partition: tp, Offset: from, MaxBytes: int32(limit), Committed: s.group.ShareCommitted}}
 	p.reading, f.looking = true, true
+	reader := partition.RemoteReader{Name: "share group " + f.GroupID, Revisits: true, Relocates: !f.Native && !l.keys}
 	ctx.Offload(func() any {
-		found, bound := partition.Read(view, l.read)
+		found, bound := partition.Read(view.For(reader), l.read)
 		l.code, l.bound, l.bytes = found.Code, bound, len(found.Batches)
 		l.Part = delivery.Found(from, found.Next, found.Batches, found.Aborted)
 		if l.keys && l.Part.ReadKeys(next.Keys, unpacking) != nil {

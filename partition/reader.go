@@ -85,7 +85,7 @@ func (a *reader) look(ctx *actors.Context, r *fetching) {
 	}
 	r.pid = h.PID
 	a.looks.Run(ctx, func() any {
-		r.answer, r.bound = Read(h.View(), r.FetchRecords)
+		r.answer, r.bound = Read(h.View().For(RemoteReader{Name: r.Reader}), r.FetchRecords)
 		if n := len(r.answer.Batches); n > 0 {
 			h.Traffic().Fetched(r.answer.Next-r.answer.Offset, int64(n))
 		}

@@ -36,7 +36,7 @@ func (a *reader) search(ctx *actors.Context, f *finding) {
 		f.offset, f.code = -1, protocol.NotLeaderOrFollower
 		if h != nil {
 			limits, _ := f.Unpacking.(record.Unpacking)
-			f.offset, f.code = OffsetAt(h.View(), limits, f.Timestamp, f.Committed)
+			f.offset, f.code = OffsetAt(h.View().For(RemoteReader{Name: f.Reader}), limits, f.Timestamp, f.Committed)
 		}
 		return f
 	})

@@ -23,6 +23,8 @@ import (
 type (
 	// RemoteLog describes the records of a partition in the object store.
 	RemoteLog = view.RemoteLog
+	// RemoteReader says who reads remote records: see View.For.
+	RemoteReader = cache.Reader
 	// RemoteLimits are the sizes that shape a bucket.
 	RemoteLimits = tiering.Limits
 	// RemoteMetadata is what tiered storage needs of the cluster metadata at one moment.
@@ -63,6 +65,8 @@ type RemoteStorageConfig struct {
 	CacheFS    env.FS
 	CacheBytes int64
 	Limits     RemoteLimits
+	// MemoryLimit is memory.limit.bytes, of which the download cache takes a part.
+	MemoryLimit int64
 	// Interval is remote.log.manager.task.interval.ms.
 	Interval time.Duration
 	// CleanStart says that the node's last process has shut down cleanly.
@@ -97,7 +101,7 @@ func StartRemoteStorage(system *actors.System, c RemoteStorageConfig) (*RemoteSt
 	}
 	r.cache = cache.New(cache.Config{
 		PID: pid(cacheName), System: system, FS: c.CacheFS, Bucket: r.bucket, Catalog: r.catalog,
-		Bytes: c.CacheBytes, Limits: c.Downloads,
+		Bytes: c.CacheBytes, MemoryLimit: c.MemoryLimit, Limits: c.Downloads,
 	})
 	r.writers = &uploader.Node{
 		ID: c.Node, Table: c.Table, Bucket: r.bucket, Catalog: r.catalog, Limits: c.Limits, Interval: c.Interval,

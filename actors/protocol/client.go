@@ -146,6 +146,8 @@ type FetchRecords struct {
 	// LastEpoch is that of the record before Offset, or of the next where there is none; nil if it is not known. By it a log finds that it is no longer
 	// the one that was read (KIP-320).
 	LastEpoch *LeaderEpoch
+	// Reader names what gets a fair share of the downloads from an object store. It is for local senders.
+	Reader string `wire:"-"`
 }
 
 // Failed is the answer with code.

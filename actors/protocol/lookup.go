@@ -12,6 +12,8 @@ type FindOffset struct {
 	Committed bool  // read_committed
 	// Unpacking is nil, or the record.Unpacking that limits the search. It is for local senders.
 	Unpacking any `wire:"-"`
+	// Reader is as in FetchRecords.
+	Reader string `wire:"-"`
 }
 
 // Failed is the response with an error code.

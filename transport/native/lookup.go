@@ -16,6 +16,7 @@ func (r *router) findOffset(ctx *actors.Context, m *protocol.FindOffset, by *cal
 	if routes, ok := r.routes.(meteredRoutes); ok && by != nil {
 		m.Unpacking = routes.UnpackingOf(by.address)
 	}
+	m.Reader = m.ReplyTo.ID()
 	r.relay(ctx, reader, m, &m.Head, by)
 }
 

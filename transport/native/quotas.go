@@ -55,6 +55,7 @@ func (r *router) fetch(ctx *actors.Context, m *protocol.FetchRecords, by *caller
 		ctx.Send(m.ReplyTo, m.Failed(code))
 	case !by.hold(ctx, protocol.QuotaFetch, m, m.Deadline):
 		m.MaxBytes = int32(by.fetchRoom(ctx, int(m.MaxBytes)))
+		m.Reader = m.ReplyTo.ID()
 		r.relay(ctx, reader, m, &m.Head, by)
 	}
 }

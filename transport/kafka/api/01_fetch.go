@@ -35,6 +35,7 @@ import (
 //     the leader, so that it hears of a new one at once.
 //   - Who has a quota gets no more than there is room for in it, and nothing while there is none: an answer without partitions that says how long to wait.
 //   - Records of a tiered topic below the local log come from the download cache. The request is parked meanwhile.
+//     Once it has some, it does not wait for min.bytes: the cache may have no space for more until these are read.
 //   - Replica id -2 reads the local replica in any role (debugging.go).
 //   - A forged follower (replica id of 0 or more) is refused: replicas here speak another protocol (CVE-2018-1288).
 //
@@ -333,6 +334,10 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 		got.outcome = fetchedSkipped
 		return row
 	}
+	remote := it.offset < view.LocalStartOffset()
+	if remote {
+		view = view.For(partition.RemoteReader{Name: f.call.Conn.Edge.ID(), Strict: f.bytes > 0})
+	}
 	span, code := view.Fetch(it.offset, max(0, limit), it.set.committed)
 	if it.set.committed && span.Len > 0 && (f.bytes == 0 || span.Len <= limit) {
 		if row.aborted, code = abortedIn(view, it.offset, span.NextOffset); code != protocol.None {
@@ -343,7 +348,7 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 	case code == partition.Downloading:
 		row.aborted, got.outcome, got.bound = []abortedTxn{}, fetchedNothing, it.offset
 	case code != protocol.None:
-		got.remote = code == protocol.KafkaStorageError && it.offset < view.LocalStartOffset()
+		got.remote = code == protocol.KafkaStorageError && remote
 		return f.failed(it, got, code, at)
 	case span.Len == 0 && f.call.stalledOn(topic, it.partition):
 		return f.failed(it, got, protocol.NotLeaderOrFollower, leaderHint{})
@@ -357,6 +362,7 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 		got.outcome, got.bound, got.records = fetchedData, view.Bound(it.set.committed), span.NextOffset-it.offset
 		row.records = wire.Range{File: span.File(), Pos: span.Pos, Len: span.Len, Pin: span}
 		if !span.Bare {
+			f.urgent = f.urgent || remote
 			f.call.progressOn(topic, it.partition)
 			f.count(span.Len, limit, span.NextOffset < got.bound)
 		}

@@ -172,6 +172,7 @@ func (c *Call) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.Li
 	if code := view.Check(epoch); code != protocol.None {
 		return nowhere, code
 	}
+	view = view.For(partition.RemoteReader{Name: c.Conn.Edge.ID()})
 	at, code := lookUp(view, c.Conn.Unpacking, ts, req.IsolationLevel == 1)
 	if code == protocol.OffsetNotAvailable && c.Version < 5 {
 		code = protocol.LeaderNotAvailable

@@ -65,7 +65,7 @@ func (r *Tiered) Start(logDir env.FS) error {
 	r.Storage, err = partition.StartRemoteStorage(r.System, partition.RemoteStorageConfig{
 		Node: s.NodeID, Table: r.Table, Store: objects, Location: r.stores.TieredURL,
 		Own: objects.Own, Previous: objects.Previous, Backup: backups, Series: r.backupSeries,
-		CacheFS: logDir, CacheBytes: s.Int("remote.storage.cache.bytes"),
+		CacheFS: logDir, CacheBytes: s.Int("remote.storage.cache.bytes"), MemoryLimit: s.Int("memory.limit.bytes"),
 		Limits: r.limits, Interval: s.Duration("remote.log.manager.task.interval.ms"),
 		CleanStart: storage.ClosedCleanly(logDir),
 		Metadata:   r.metadata, Controller: r.Controller, Uploads: r.uploads, Downloads: r.downloads,
