@@ -66,6 +66,7 @@ var rows = []row{
 	{"tiered-produce", tiering, (*run).tieredProduceRow, "throughput, and p99 at half of it, with tiering on and off"},
 	{"tiered-history", tiering, (*run).tieredHistoryRow, "one consumer of remote records, and a plain download"},
 	{"tiered-tail", tiering, (*run).tieredTailRow, "a live tail with and without four readers of remote records"},
+	{"tiered-fair", tiering, (*run).tieredFairRow, "a new reader of remote records beside 20 slow ones"},
 	{"tiered-rebuild", tiering, (*run).tieredRebuildRow, "a new replica with tiering on and off"},
 	{"tiered-objects", tiering, (*run).tieredObjectsRow, "start, fetch and lookup with 1,000 and 1,000,000 objects"},
 	{"tiered-requests", tiering, (*run).tieredRequestsRow, "store requests of 1,000 partitions at 1 KB/s each"},

@@ -46,10 +46,10 @@ type tieredSizes struct {
 func (s *tieredSizes) addFlags() {
 	servers := cmp.Or(os.Getenv("TROUPE_SERVERS"), "/var/tmp/troupe-servers") // as in .ci/install
 	flag.StringVar(&s.minio, "minio", filepath.Join(servers, "minio/bin/minio"), "the MinIO `binary`")
-	flag.Int64Var(&s.historyMB, "history-mb", 2000, "rows tiered-history and tiered-tail: size of the log")
+	flag.Int64Var(&s.historyMB, "history-mb", 2000, "rows tiered-history, tiered-tail and tiered-fair: size of the log")
 	flag.Int64Var(&s.rebuildMB, "rebuild-mb", 20_000, "row tiered-rebuild: size of the log; 1 % stays local")
 	flag.IntVar(&s.objects, "objects", 1_000_000, "row tiered-objects: objects of the large partition")
-	flag.IntVar(&s.partitions, "partitions", 1000, "rows tiered-requests and backup-restore: partitions")
+	flag.IntVar(&s.partitions, "partitions", 1000, "rows tiered-requests, tiered-fair and backup-restore: partitions")
 	flag.IntVar(&s.speedup, "speedup", 15, "row tiered-requests: time compression; 1 takes 40 minutes")
 }
 
