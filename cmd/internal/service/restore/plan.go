@@ -74,6 +74,18 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 		empty := image.Empty()
 		req.Secret = func(topic string) bool { return controller.IsSecret(empty, req.Values.Static, topic) }
 	}
+	keepsOffsets := req.Topic == ""
+	planOnce(r, req, keepsOffsets, func(p *Planned, err error) {
+		// Keeping offsets has more topics written again, which is impossible if they are damaged.
+		if keepsOffsets && req.AllowDamage && (backup.IsDamage(err) || errors.Is(err, ErrDamaged)) {
+			planOnce(r, req, false, then)
+			return
+		}
+		then(p, err)
+	})
+}
+
+func planOnce(r *backup.Reader, req Request, keepsOffsets bool, then func(*Planned, error)) {
 	Open(r, req.Selector, func(s *Source, err error) {
 		if err != nil {
 			then(nil, err)
@@ -84,9 +96,7 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 		p.Plan = backup.Plan{Restore: req.ID, URL: req.URL, Series: s.Series, Cluster: s.Cluster, Point: s.Ref}
 		p.Restore = protocol.Restore{
 			ID: req.ID, URL: req.URL, Series: s.Series, Point: s.Ref.Point, PointTime: s.Time,
-			Started: req.Now.UnixMilli(), Selection: req.Selection, NoCopy: req.NoCopy,
-			// It has more topics written again, which is impossible with damage.
-			KeepsOffsets: req.Topic == "" && !req.AllowDamage,
+			Started: req.Now.UnixMilli(), Selection: req.Selection, NoCopy: req.NoCopy, KeepsOffsets: keepsOffsets,
 		}
 		backup.Steps(func(err error) {
 			s.UnlessExpired(err, func(err error) {
