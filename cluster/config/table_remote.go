@@ -9,7 +9,7 @@ var brokerRemoteKeys = []Key{
 	{Name: "remote.storage.object.bytes", Type: Int, Default: "8388608", Valid: between(1024, 64*mib), Enforced: true,
 		Doc: "Target size of an uploaded object, in bytes."},
 	{Name: "remote.storage.cache.bytes", Type: Long, Default: gib, Valid: atLeast(mib), Enforced: true,
-		Doc: "Size of the disk cache for downloaded records in the first log directory, in bytes."},
+		Doc: "Size of the cache for downloaded records, in memory and the first log directory, in bytes."},
 	{Name: PreviousRemoteURL, Type: String, Default: "", Valid: storeURL, Enforced: true,
 		Doc: "Object store that tiered storage has used so far; once every node has it, the cluster moves to " +
 			"remote.storage.url."},
