@@ -55,9 +55,8 @@ type RemoteStorageConfig struct {
 	Store env.ObjectStore
 	// Own and Previous are the two stores of a move, of which Store is the active one. They may be nil without one.
 	Own, Previous env.ObjectStore
-	// Backup, unless nil, is the store of the backup from which lost records are repaired. Series names its series.
+	// Backup, unless nil, is the store of the backup from which lost records are repaired.
 	Backup env.ObjectStore
-	Series func() string
 	// Name is the store's URL, for people. Location, if set, returns it instead.
 	Name     string
 	Location func() string
@@ -110,7 +109,7 @@ func StartRemoteStorage(system *actors.System, c RemoteStorageConfig) (*RemoteSt
 		Previous: &bucket.Bucket{Store: c.Previous, CountsIn: r.bucket},
 	}
 	if c.Backup != nil {
-		r.writers.Backup = archiver.Latest(c.Backup, c.Series)
+		r.writers.Backup = archiver.Latest(c.Backup)
 	}
 	notifier, uploads := pid(uploader.NotifierName), pid(uploader.UploaderName)
 	specs := append(r.writers.Specs(), r.cache.Spec(cacheName), catalog.New(catalogName, catalog.Config{

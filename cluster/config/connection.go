@@ -11,13 +11,17 @@ import (
 
 // The prefixes of the families of settings that reach an object store.
 const (
-	// TieredConnection is for tiered storage and Iceberg tables. The others inherit from it.
+	// TieredConnection is for tiered storage. The others inherit from it.
 	TieredConnection = "remote.storage."
 	// BackupConnection is for every backup that a node writes or reads.
 	BackupConnection = "backup."
 	// PreviousConnection is for the store from which tiered storage moves.
 	PreviousConnection = "remote.storage.previous."
+	// TablesConnection is for Iceberg tables.
+	TablesConnection = "iceberg.storage."
 )
+
+var connectionPrefixes = []string{TieredConnection, BackupConnection, PreviousConnection, TablesConnection}
 
 func connectionKeys() (keys []Key) {
 	for _, s := range connection.Settings {
@@ -28,10 +32,11 @@ func connectionKeys() (keys []Key) {
 		if s.Name == connection.Endpoint || s.Name == connection.STSEndpoint {
 			k.Valid = webAddress
 		}
-		backup, previous := k, k
+		backup, previous, tables := k, k, k
 		backup.Name, backup.Doc = BackupConnection+s.Name, "Replaces "+k.Name+" for backups and restores."
 		previous.Name, previous.Doc = PreviousConnection+s.Name, "Replaces "+k.Name+" for the previous store."
-		keys = append(keys, k, backup, previous)
+		tables.Name, tables.Doc = TablesConnection+s.Name, "Replaces "+k.Name+" for Iceberg tables."
+		keys = append(keys, k, backup, previous, tables)
 	}
 	return keys
 }
@@ -54,7 +59,7 @@ func (b *Broker) Connection(prefix string) *connection.Family {
 // connectionWarning is for a connection setting that none of the broker's stores uses, and otherwise empty.
 func (b *Broker) connectionWarning(key string) string {
 	for _, s := range connection.Settings {
-		member := key == TieredConnection+s.Name || key == BackupConnection+s.Name || key == PreviousConnection+s.Name
+		member := slices.ContainsFunc(connectionPrefixes, func(prefix string) bool { return key == prefix+s.Name })
 		if !member || b.String(key) == "" {
 			continue
 		}
@@ -69,13 +74,14 @@ func (b *Broker) connectionWarning(key string) string {
 // stores returns the settings of each store that the broker may write to.
 func (b *Broker) stores() []connection.Values {
 	tiered, previous := b.Connection(TieredConnection), b.Connection(PreviousConnection)
+	tables := b.Connection(TablesConnection)
 	stores := []connection.Values{
-		tiered.Resolve(b.String(RemoteURL)), tiered.Resolve(b.String(IcebergURL)),
+		tiered.Resolve(b.String(RemoteURL)), tables.Resolve(cmp.Or(b.String(IcebergURL), b.String(RemoteURL))),
 		b.Connection(BackupConnection).Resolve(b.BackupURL()), previous.Resolve(previous.Get(connection.URL)),
 	}
 	if b.String(IcebergRESTURL) != "" { // the catalog chooses the cloud
 		for _, scheme := range []string{connection.S3, connection.Azure, connection.Google} {
-			stores = append(stores, tiered.Resolve(scheme+"://"))
+			stores = append(stores, tables.Resolve(scheme+"://"))
 		}
 	}
 	return stores

@@ -27,6 +27,11 @@ func (m *Image) StoresInUse(node protocol.StoreLocations) protocol.StoreLocation
 	return node
 }
 
+// UsesPreviousStore reports whether the cluster has yet to move away from a node's previous store.
+func (m *Image) UsesPreviousStore(node protocol.StoreLocations) bool {
+	return m.ActiveStore().UsedBy(m.StoresInUse(node)) != node.Own
+}
+
 func (h *hasher) activeStore(s *protocol.ActiveStore) {
 	for _, text := range slices.Concat(s.Locations, s.Entries, []string{s.Move.From, s.Move.Partition.String()}) {
 		h.text(text)

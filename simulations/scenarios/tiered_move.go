@@ -81,6 +81,7 @@ func (m *storeMover) connect(n *node, p *sim.Process, c *broker.Config) {
 func (m *storeMover) step(s *sim.Stream) {
 	m.buckets[1].Faults = m.plan.Tiering.Faults
 	m.buckets[1].Down = m.plan.Tiering.Outages > 0 && s.Chance(0.1)
+	m.observe()
 	outdated := m.outdated()
 	switch {
 	case m.wanted == mount{StoreLocations: protocol.StoreLocations{Own: firstStore}}:
@@ -92,7 +93,7 @@ func (m *storeMover) step(s *sim.Stream) {
 			m.buckets[1].CopyFrom(m.buckets[0])
 		}
 		m.restart(outdated[0], s.Chance(0.7))
-	case m.mistaken:
+	case m.mistaken, m.active.Move.From == "":
 	case m.deleteIfMoved() == nil && s.Chance(0.3), s.Chance(0.05):
 		m.count(movesReversed)
 		m.wanted.Own, m.wanted.Previous = m.wanted.Previous, m.wanted.Own
@@ -100,7 +101,6 @@ func (m *storeMover) step(s *sim.Stream) {
 }
 
 func (m *storeMover) begin(s *sim.Stream) {
-	m.observe()
 	if m.active.Sequence < 5 {
 		return
 	}

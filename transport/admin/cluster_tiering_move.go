@@ -25,6 +25,8 @@ func (m *TieringMove) String() string {
 		return "the store has moved, so remote.storage.previous.url can be removed"
 	case len(m.WaitsFor) > 0:
 		return fmt.Sprintf("the move of the store waits for the nodes %v to restart with the same two URLs", m.WaitsFor)
+	case m.State == string(status.MoveWaiting):
+		return "the move of the store has not begun"
 	}
 	return fmt.Sprintf("the move of the store is %s, with %s left", m.State, display.Bytes(m.RemainingBytes))
 }

@@ -30,7 +30,7 @@ func (b *broker) catalogServices() []node.Service {
 	if len(s.CatalogListeners()) == 0 {
 		return nil
 	}
-	s3 := s.Connection(config.TieredConnection).Resolve("s3://")
+	s3 := s.Connection(config.TablesConnection).Resolve("s3://")
 	return []node.Service{{
 		Setting: catalogSetting, Listeners: s.CatalogListeners(), AnyPort: b.catalogAnyPort,
 		Anonymous: s.CatalogAllowsAnonymous(), Refuse: icebergcatalog.Refuse,

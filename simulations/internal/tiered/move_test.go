@@ -183,10 +183,26 @@ func TestAMoveWaitsForAMissingObjectAndCanBeReversed(t *testing.T) {
 	w.expect(0, 400)
 }
 
-func TestANewClusterIgnoresThePreviousStore(t *testing.T) {
+func TestAnEarlierCopyOfTheClusterCannotClaimAStoreThatWasLeft(t *testing.T) {
+	original, backup := backedUp(t)
+	target := t.TempDir()
+	original.useStores(target, original.bucket)
+	original.bounce(1)
+	original.awaitMove(status.MoveDone)
+	w := start(t, original.bucket, troupetest.Set("log.dirs", backup))
+	w.awaitProblem("foreign")
+	done := make(chan error, 1)
+	w.Node(1).RemoteStorage().Claim(func(err error) { done <- err })
+	if err := <-done; err == nil || !strings.Contains(err.Error(), target) {
+		t.Errorf("the claim returns %v", err)
+	}
+}
+
+func TestAPreviousStoreThatWasNeverUsedIsReportedAndLeftAlone(t *testing.T) {
 	previous := t.TempDir()
 	w := filled(t, troupetest.Set("remote.storage.previous.url", "file://"+previous))
-	w.awaitMove(status.MoveDone)
+	w.awaitProblem("move_blocked")
+	w.awaitMove(status.MoveWaiting)
 	if files := testkit.ReadFiles(previous); len(files) > 0 {
 		t.Errorf("the previous store has %d objects", len(files))
 	}

@@ -110,3 +110,41 @@ func TestARepairBringsBackNoDeletedKey(t *testing.T) {
 		t.Errorf("the deleted key has %q, and the next one %q", values["0"], values["1"])
 	}
 }
+
+// copiedWithBackup starts a copy of a cluster from when it had 300 records, after the original has gone on.
+func copiedWithBackup(t *testing.T, afterCopy func(*world)) *world {
+	dir, copied, options := t.TempDir(), t.TempDir(), withBackup(t)
+	w := filled(t, append(options, troupetest.Set("log.dirs", dir))...)
+	w.awaitPoint()
+	w.Stop(1)
+	w.must(os.CopyFS(copied, os.DirFS(dir)))
+	w.Restart(1)
+	w.awaitHealthy(1)
+	afterCopy(w)
+	w.awaitPoint()
+	w.Stop(1)
+	w.must(os.RemoveAll(filepath.Join(w.bucket, "topics")))
+	w = start(t, w.bucket, append(options, troupetest.Set("log.dirs", copied))...)
+	w.awaitProblem("foreign")
+	w.claim()
+	return w
+}
+
+func TestACopyIsRepairedFromTheSeriesOfItsOriginal(t *testing.T) {
+	w := copiedWithBackup(t, (*world).awaitRounds)
+	w.awaitRepair()
+	w.expect(0, 300)
+}
+
+func TestARepairDoesNotHideWhatTheOriginalHasDeleted(t *testing.T) {
+	w := copiedWithBackup(t, func(w *world) {
+		w.set("remote.storage.enable=false", "remote.log.delete.on.disable=true")
+		testkit.Until(w, "the objects are deleted", func() bool { return len(w.objects()) == 0 })
+	})
+	w.awaitPoint()
+	w.awaitRounds()
+	if got := w.offset(earliest); got != 0 {
+		t.Fatalf("the log starts at %d, so consumers skip the lost records", got)
+	}
+	w.awaitProblem("lost")
+}

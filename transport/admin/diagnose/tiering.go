@@ -33,7 +33,7 @@ func groupTiering(problems []admin.TieringProblem) (out []tieringGroup) {
 // condition is TieringFails unless all records can still be read. Exposed secrets must not stop a rolling restart.
 func (g tieringGroup) condition() *condition.Condition {
 	switch g.first.Kind {
-	case "behind", "unowned", "unchecked":
+	case "behind", "unowned", "unchecked", "move_blocked":
 		return condition.TieringDegraded
 	case "secret", "exposed":
 		return condition.TieringExposesSecrets

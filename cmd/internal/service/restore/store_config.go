@@ -10,7 +10,7 @@ func OpenStore(s *config.Broker, url string) (*objectstore.Store, error) {
 	return objectstore.Open(BackupStoreConfig(s, url))
 }
 
-// StoreConfig says how a broker reaches tiered storage or Iceberg tables at url.
+// StoreConfig says how a broker reaches tiered storage at url.
 func StoreConfig(s *config.Broker, url string) objectstore.Config {
 	return objectstore.Config{URL: url, Connection: s.Connection(config.TieredConnection)}
 }
@@ -23,4 +23,9 @@ func BackupStoreConfig(s *config.Broker, url string) objectstore.Config {
 // PreviousStoreConfig says how a broker reaches the store at url from which tiered storage moves.
 func PreviousStoreConfig(s *config.Broker, url string) objectstore.Config {
 	return objectstore.Config{URL: url, Connection: s.Connection(config.PreviousConnection)}
+}
+
+// TablesStoreConfig says how a broker reaches Iceberg tables.
+func TablesStoreConfig(s *config.Broker) objectstore.Config {
+	return objectstore.Config{Connection: s.Connection(config.TablesConnection)}
 }

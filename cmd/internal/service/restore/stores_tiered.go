@@ -19,11 +19,7 @@ func (s *Stores) prefix() string {
 	return ""
 }
 
-// usesPrevious reports whether the cluster has yet to move away from remote.storage.previous.url.
-func (s *Stores) usesPrevious() bool {
-	img := s.image()
-	return img.ActiveStore().UsedBy(img.StoresInUse(s.locations)) != s.locations.Own
-}
+func (s *Stores) usesPrevious() bool { return s.image().UsesPreviousStore(s.locations) }
 
 // TieredURL returns where the cluster's tiered storage is.
 func (s *Stores) TieredURL() string {

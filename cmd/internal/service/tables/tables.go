@@ -34,11 +34,12 @@ type Service struct {
 	clock    env.Clock // the node's
 	log      *slog.Logger
 
-	mu      sync.Mutex
-	node    *node.Node    // nil before Run
-	lake    *iceberg.Lake // nil until its location is known
-	tiered  string        // the URL of the tiered storage that lake is in, or empty
-	runners map[protocol.TopicID]*runner
+	mu       sync.Mutex
+	node     *node.Node    // nil before Run
+	lake     *iceberg.Lake // nil until its location is known
+	tiered   string        // the URL of the tiered storage that lake is in, or empty
+	previous bool          // that was remote.storage.previous.url
+	runners  map[protocol.TopicID]*runner
 }
 
 // New returns a service that does nothing until Run.
@@ -101,7 +102,7 @@ var errStarting = connect.Retriable(errors.New("the broker does not know the loc
 func (s *Service) openLake() (*iceberg.Lake, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.lake != nil && s.tiered != "" && s.tiered != s.node.TieredStorageURL() { // the store has moved
+	if s.lake != nil && s.tiered != "" && s.previous != s.inPreviousStore() { // the store has moved
 		s.lake.Close()
 		s.lake = nil
 	}
@@ -125,7 +126,12 @@ func (s *Service) openLake() (*iceberg.Lake, error) {
 		}
 		settings[config.IcebergURL] = strings.TrimSuffix(s.tiered, "/") + "/iceberg"
 	}
-	c := iceberg.LakeConfig{Settings: settings, Store: restore.StoreConfig(b, ""), Registry: newRegistry(s.node, s.log)}
+	c := iceberg.LakeConfig{Settings: settings, Registry: newRegistry(s.node, s.log)}
+	c.Store = restore.TablesStoreConfig(b)
+	if s.tiered != "" && s.inPreviousStore() {
+		c.Store = restore.PreviousStoreConfig(b, "")
+	}
+	s.previous = s.inPreviousStore()
 	if r := s.node.Images().Load().ClusterRestore(); r != nil {
 		c.Restore = r.ID
 	}
@@ -135,6 +141,11 @@ func (s *Service) openLake() (*iceberg.Lake, error) {
 		s.lake = lake
 	}
 	return lake, err
+}
+
+// inPreviousStore reports whether tiered storage has yet to move away from remote.storage.previous.url.
+func (s *Service) inPreviousStore() bool {
+	return s.node.Images().Load().UsesPreviousStore(config.StoreLocations(s.settings.Values().Static))
 }
 
 // checkStore fails while the tables are in tiered storage that is not this cluster's, or not its active store.

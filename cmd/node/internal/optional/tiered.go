@@ -64,7 +64,7 @@ func (r *Tiered) Start(logDir env.FS) error {
 	r.locations = config.StoreLocations(s.Values().Static)
 	r.Storage, err = partition.StartRemoteStorage(r.System, partition.RemoteStorageConfig{
 		Node: s.NodeID, Table: r.Table, Store: objects, Location: r.stores.TieredURL,
-		Own: objects.Own, Previous: objects.Previous, Backup: backups, Series: r.backupSeries,
+		Own: objects.Own, Previous: objects.Previous, Backup: backups,
 		CacheFS: logDir, CacheBytes: s.Int("remote.storage.cache.bytes"), MemoryLimit: s.Int("memory.limit.bytes"),
 		Limits: r.limits, Interval: s.Duration("remote.log.manager.task.interval.ms"),
 		CleanStart: storage.ClosedCleanly(logDir),
@@ -140,18 +140,12 @@ func (r *Tiered) moveObstacle(img *image.Image) string {
 	for t := range img.EachTopic {
 		if config.IsIceberg(t.Config) {
 			store := strings.TrimSuffix(r.stores.TieredURL(), "/")
-			return fmt.Sprintf("Iceberg tables do not move with the store: set %s=%s/iceberg to keep them there, or "+
-				"to another place to build them again", config.IcebergURL, store)
+			return fmt.Sprintf("Iceberg tables do not move with the store: set %s=%s/iceberg to keep them there, "+
+				"and repeat any other remote.storage.previous.* settings as iceberg.storage.*; or name another place "+
+				"to build them again", config.IcebergURL, store)
 		}
 	}
 	return ""
-}
-
-// backupSeries returns the series that the cluster has recorded, or nothing.
-func (r *Tiered) backupSeries() string {
-	text, _ := config.Find(r.Images.Load().DefaultBrokerConfig(), config.BackupSeries)
-	series, _, _ := strings.Cut(text, " ")
-	return series
 }
 
 func (r *Tiered) uploads() partition.RemoteUploads {

@@ -35,6 +35,8 @@ func (a *actor) claim(meta Metadata) {
 			a.salvage(done)
 		case a.catalog == nil || owns(a.Metadata(), a.catalog) && a.mayUseLocation(a.Metadata()):
 			done(nil)
+		case a.moved != nil:
+			done(a.moved)
 		default:
 			a.takeOver(a.catalog, a.catalog.Sequence+1, done)
 		}

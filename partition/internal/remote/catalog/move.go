@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
@@ -149,20 +148,16 @@ func (a *actor) putInTarget(proven *provenEntry, done func(error)) {
 
 // inspectTarget finds the last entry in the new store. It fails unless that is from this cluster's own past.
 func (a *actor) inspectTarget(last *int64, done func(error)) {
-	list(a.target, 0, nil, func(sequences []int64, err error) {
-		if err != nil || len(sequences) == 0 {
-			done(err)
-			return
+	lastEntry(a.target, func(e *tiering.Entry, err error) {
+		switch {
+		case err != nil || e == nil:
+		case owns(a.Metadata(), &tiering.Catalog{Header: e.Header}):
+			*last = e.Sequence
+		default:
+			err = &bucket.Error{Kind: bucket.MoveBlocked, Reason: "it has the catalog of another cluster, or of " +
+				"a copy of this one (" + e.Cluster + "): set remote.storage.url to an empty prefix"}
 		}
-		*last = slices.Max(sequences)
-		var e *tiering.Entry
-		download(a.target, *last, &e, func(err error) {
-			if err == nil && !owns(a.Metadata(), &tiering.Catalog{Header: e.Header}) {
-				err = &bucket.Error{Kind: bucket.MoveBlocked, Reason: "it has the catalog of another cluster, or of " +
-					"a copy of this one (" + e.Cluster + "): set remote.storage.url to an empty prefix"}
-			}
-			done(err)
-		})
+		done(err)
 	})
 }
 

@@ -24,6 +24,7 @@ type ownership struct {
 	// Invariant: it never becomes false again.
 	alone        bool
 	foreignSince time.Duration // monotonic; 0 unless the catalog has another owner
+	moved        error         // says that the other owner has left the store
 }
 
 func owns(meta Metadata, c *tiering.Catalog) bool {
@@ -107,7 +108,7 @@ func (a *actor) reportOwner(meta Metadata) {
 		a.foreignSince = 0
 	} else {
 		a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono())
-		foreign = whyForeign(c, meta, a.ctx.Mono()-a.foreignSince)
+		foreign = cmp.Or(a.moved, whyForeign(c, meta, a.ctx.Mono()-a.foreignSince))
 	}
 	if foreign == nil && !a.mayUseLocation(meta) {
 		foreign = errElsewhere(meta, fmt.Sprintf("the nodes %v still name the active one",

@@ -149,7 +149,17 @@ func (a *actor) follow(meta Metadata, own *tiering.Entry, then func(c *tiering.C
 			then(nil, mismatch, nil)
 			return
 		}
-		a.record(found, 0, func(c *tiering.Catalog, err error) { then(c, nil, err) })
+		if now := a.Metadata(); found == nil || !now.Records || owns(now, found) {
+			a.moved = nil
+			a.record(found, 0, func(c *tiering.Catalog, err error) { then(c, nil, err) })
+			return
+		}
+		findNote(a.store, found, func(moved, err error) {
+			if err == nil {
+				a.moved = moved
+			}
+			a.record(found, 0, func(c *tiering.Catalog, failure error) { then(c, nil, cmp.Or(err, failure)) })
+		})
 	})
 }
 

@@ -68,10 +68,13 @@ func (m Metadata) hasStranger() bool {
 
 // errElsewhere is the problem of a node whose store is not the active one.
 func errElsewhere(meta Metadata, why string) error {
+	remedy := "remote.storage.url, or move the store: set remote.storage.previous.url to the active one on every node"
+	if meta.Leaving() {
+		remedy = "remote.storage.previous.url"
+	}
 	return &bucket.Error{Kind: bucket.Mismatch, Reason: fmt.Sprintf(
-		"the cluster's active store is %s, but this broker uses %s, and %s. It uploads and deletes nothing. Correct "+
-			"remote.storage.url, or move the store: set remote.storage.previous.url to the active one on every node",
-		strings.Join(meta.Active.Locations, " or "), meta.location(), why)}
+		"the cluster's active store is %s, but this broker uses %s, and %s. It uploads and deletes nothing. Correct %s",
+		strings.Join(meta.Active.Locations, " or "), meta.location(), why, remedy)}
 }
 
 // errUnchecked is the problem of nodes that may write to two copies of a store, because nothing records entries.

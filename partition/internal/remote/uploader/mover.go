@@ -23,6 +23,8 @@ type mover struct {
 	own, previous bucket.Client
 	// distinct says that the two stores are proven not to be one.
 	distinct bool
+	// noted says that the previous store has its forwarding note.
+	noted bool
 	// at is the position of the pass. It is ahead of the recorded one after an object that neither store has.
 	at, recorded protocol.StoreMove
 	damaged      map[protocol.TopicPartition]error // in this pass
@@ -63,13 +65,32 @@ func (m *mover) round() {
 			m.finish(true, err)
 		})
 	case !move.Copying(): // the catalog was copied by other means, which may have left objects out
-		m.save(meta, protocol.StoreMove{From: meta.Stores.Previous})
+		m.begin(meta)
+	case meta.Stores.Previous == move.From && !m.noted:
+		catalog.LeaveNote(m.previous, meta, func(err error) {
+			m.noted = err == nil // the store may be read-only or full
+			m.advance(state.Catalog, meta)
+		})
 	default:
 		m.advance(state.Catalog, meta)
 	}
 }
 
+func (m *mover) begin(meta catalog.Metadata) {
+	catalog.CheckPrevious(m.previous, meta, func(err error) {
+		if err != nil {
+			m.finish(false, err)
+			return
+		}
+		m.save(meta, protocol.StoreMove{From: meta.Stores.Previous})
+	})
+}
+
 func (m *mover) finish(more bool, err error) {
+	if err != nil && bucket.KindOf(err) != bucket.MoveBlocked {
+		err = fmt.Errorf("%w; if the previous store is gone for good, remove remote.storage.previous.url, so that "+
+			"its records come from the backup", err)
+	}
 	m.Report(m.ctx, catalog.TaskMove, err)
 	m.done(more, err)
 }

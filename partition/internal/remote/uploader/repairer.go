@@ -1,6 +1,7 @@
 package uploader
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,18 +14,22 @@ import (
 
 const taskRepair = "repair"
 
-// OpenBackup loads the last catalog of the cluster's backup, with a client for its objects. The catalog is nil if there
-// is none.
-type OpenBackup func(loop bucket.Loop, then func(bucket.Client, *points.Catalog, error))
+// Backup is the last catalog of a backup series, with a client for its objects.
+type Backup struct {
+	Store   bucket.Client
+	Catalog *points.Catalog
+}
+
+// OpenBackups loads the series of a cluster, newest first.
+type OpenBackups func(loop bucket.Loop, cluster string, then func([]Backup, error))
 
 // repairer replaces lost, missing and corrupt records with those of the backup. A leader repairs what its heads show as
 // lost, and every node the objects that it has failed to read. An edit names the extents that it replaces, so two nodes
 // cannot conflict.
 type repairer struct {
 	*worker
-	// These are those of the round, from its first repair on.
-	source bucket.Client
-	backup *points.Catalog
+	backups []Backup      // of the round, from its first repair on
+	source  bucket.Client // of the current repair
 }
 
 func (r *repairer) round() {
@@ -61,7 +66,7 @@ func (r *repairer) examineAll(suspects []bucket.Suspect) {
 			done(nil)
 		})
 	}, func(error) {
-		r.backup = nil
+		r.backups = nil
 		r.Forget(func(p bucket.Problem) bool { return p.Kind != bucket.Stopped && !failed[p.Partition] })
 		r.done(more, nil)
 	})
@@ -179,15 +184,8 @@ func (r *repairer) repair(h *tiering.Head, first, last int, kind bucket.Kind, th
 			r.replace(now, plan.Change(chunks, log.Head().LeaderEpochs(), r.ctx.Now().UnixMilli()), then)
 		}
 	}, r.openBackup, func(done func(error)) {
-		if r.backup != nil {
-			log = r.backup.Log(h.Partition)
-		}
-		if log == nil || log.Key != "" {
-			done(errors.New("it lacks the partition, or has it only as a secret topic"))
-			return
-		}
 		var err error
-		plan, err = h.PlanRepair(first, last, log.Head(), log.FirstUndecided())
+		log, plan, err = r.choose(h, first, last)
 		done(err)
 	}, func(done func(error)) {
 		r.takeTicket(r.Catalog.State().Catalog)
@@ -196,15 +194,38 @@ func (r *repairer) repair(h *tiering.Head, first, last int, kind bucket.Kind, th
 }
 
 func (r *repairer) openBackup(done func(error)) {
-	if r.backup != nil {
+	if r.backups != nil {
 		done(nil)
 		return
 	}
-	r.Backup(bucket.LoopOf(r.ctx), func(source bucket.Client, c *points.Catalog, err error) {
-		r.source = source
-		r.backup = c
+	r.Backup(bucket.LoopOf(r.ctx), r.Metadata().Cluster, func(backups []Backup, err error) {
+		if err == nil {
+			r.backups = backups
+		}
 		done(err)
 	})
+}
+
+// choose plans a repair from the newest series that has the records. A cluster whose data directories were restored has
+// begun a new series, and finds them in its original's. What the original has deleted is lost here, not deleted.
+func (r *repairer) choose(h *tiering.Head, first, last int) (*points.Log, tiering.Repair, error) {
+	var failure error
+	meta := r.Metadata()
+	for _, b := range r.backups {
+		log := b.Catalog.Log(h.Partition)
+		if log == nil || log.Key != "" || !meta.Ready {
+			continue
+		}
+		plan, err := h.PlanRepair(first, last, log.Head(), log.FirstUndecided())
+		if err == nil && (len(plan.Old) > 0 || meta.Includes(protocol.MetadataPosition(b.Catalog.Metadata))) {
+			r.source = b.Store
+			return log, plan, nil
+		}
+		failure = cmp.Or(failure, err)
+	}
+	failure = cmp.Or(failure, errors.New("its latest point lacks them, or their topic is secret"))
+	return nil, tiering.Repair{}, fmt.Errorf("%w; an earlier point or series may have them: see 'troupe backup list' "+
+		"and 'troupe topic restore --series'", failure)
 }
 
 // copy uploads the records that some extents of the backup have for a repair, and appends the new extents to chunks.

@@ -36,7 +36,7 @@ type Node struct {
 	Metadata func() catalog.Metadata
 	// Own and Previous are the two stores of a move, whichever is active.
 	Own, Previous *bucket.Bucket
-	Backup        OpenBackup // nil without backups
+	Backup        OpenBackups // nil without backups
 
 	// Problems has one element for each actor.
 	Problems [9]bucket.Problems
