@@ -34,7 +34,7 @@ func verify(a *shell.App, read ReadSettings) *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
-		req := restore.Request{Selector: sel, URL: url, Download: true, Now: a.Now()}
+		req := restore.Request{Selector: sel, URL: url, Download: true, RefusePartial: true, Now: a.Now()}
 		if a.ErrTTY && !a.Quiet {
 			req.Progress = func(bytes, total int64) {
 				_, _ = fmt.Fprintf(a.Err, "\r\x1b[Kchecked %s of %s", display.Bytes(bytes), display.Bytes(total))

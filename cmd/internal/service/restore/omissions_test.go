@@ -2,6 +2,7 @@ package restore_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -62,6 +63,11 @@ func TestPointsContinueWithoutAnOfflinePartitionAndItsMarker(t *testing.T) {
 	}
 	_, err = w.plan(requestFor(backup.Ref{Point: p.Omitted.LastComplete}))
 	w.must(err)
+	plain, err := w.plan(restore.Request{})
+	w.must(err)
+	if plain.Point.Point != p.Omitted.LastComplete || !strings.Contains(fmt.Sprint(plain.Warnings), "--allow-damage") {
+		t.Errorf("a restore without a point plans %+v", plain.Plan)
+	}
 	w.mustRestoreTopic(backup.TopicRequest{Topic: "t", As: "u", DryRun: true})
 	req.AllowDamage, req.ID = true, restore.NewID(1)
 	p, err = w.plan(req)
@@ -73,6 +79,29 @@ func TestPointsContinueWithoutAnOfflinePartitionAndItsMarker(t *testing.T) {
 	}
 	w.Restart(3)
 	w.awaitHealthy()
+}
+
+func TestAPlainRestoreTakesAPartialPointUnlessPositionsDependOnIt(t *testing.T) {
+	for topic, takesPartial := range map[string]bool{"orders": true, "connect-offsets": false} {
+		t.Run(topic, func(t *testing.T) {
+			w := start(t, troupetest.Nodes(3))
+			w.create(topic, 1)
+			_, err := w.admin.CreateTopic(w.ctx, 3, 1, nil, "scratch")
+			w.must(err)
+			w.produce(topic, "a=1")
+			w.awaitPoint()
+			w.Stop(3)
+			w.awaitProblem("is partial")
+			p, err := w.plan(restore.Request{})
+			w.must(err)
+			if (len(p.Omitted.Lacking) > 0) != takesPartial || !strings.Contains(fmt.Sprint(p.Warnings), "is partial") {
+				t.Errorf("%+v", p.Plan)
+			}
+			if _, err = w.plan(restore.Request{RefusePartial: true}); !errors.Is(err, restore.ErrPartial) {
+				t.Errorf("a verification ends with %v", err)
+			}
+		})
+	}
 }
 
 func TestTheBackupKeepsWhatTieredStorageHasLost(t *testing.T) {

@@ -42,6 +42,8 @@ type Request struct {
 	Download    bool
 	Progress    func(bytes, total int64)
 	AllowDamage bool
+	// RefusePartial fails the plan of every partial point, and never chooses an earlier one instead.
+	RefusePartial bool
 	// MustPin fails the plan without a pin. Otherwise that is a warning, because the store may be read-only.
 	MustPin bool
 	// ID is that of the restore, which pins the point. Empty is a dry run.
@@ -79,6 +81,10 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 		// Keeping offsets has more topics written again, which is impossible if they are damaged.
 		if keepsOffsets && req.AllowDamage && (backup.IsDamage(err) || errors.Is(err, ErrDamaged)) {
 			planOnce(r, req, false, then)
+			return
+		}
+		if errors.Is(err, ErrPartial) && req.Point == 0 && !req.RefusePartial && p.Omitted.LastComplete > 0 {
+			planLastComplete(r, req, p, err, then)
 			return
 		}
 		then(p, err)

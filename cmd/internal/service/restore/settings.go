@@ -26,6 +26,8 @@ type Settings struct {
 	// Authorizer says that the ACLs were enforced, and NodeSettings counts the dynamic settings of single brokers.
 	Authorizer   bool `json:"authorizer"`
 	NodeSettings int  `json:"node_settings"`
+	// Transactions says that the cluster had used transactions. Only a partial point has it.
+	Transactions bool `json:"transactions,omitempty"`
 }
 
 // Topic is one in Settings.
@@ -69,6 +71,7 @@ func EncodeSettings(img *image.Image, v config.Values, omitted backup.Omissions)
 		Authorizer: enforcesACLs(v)}
 	if len(omitted.Lacking) > 0 {
 		s.Format = partialFormat
+		_, s.Transactions = img.Topic(protocol.TransactionsTopic)
 	}
 	for t := range img.EachTopic {
 		_, excluded := slices.BinarySearch(omitted.Excluded, t.Name)
