@@ -18,6 +18,8 @@ import (
 // spareBytes is for the metadata log, the journal and the groups' positions.
 const spareBytes = 16 << 20
 
+const spaceRemedy = "choose a larger disk or another " + config.RemoteURL + "; a branch can use --no-copy or --topics"
+
 // CheckSpace adds the local directories to a plan, and refuses it if the records do not fit.
 func CheckSpace(settings *config.Broker, p *restore.Planned, allowLow bool) error {
 	return checkSpace(settings, p, allowLow, freeSpace)
@@ -37,11 +39,10 @@ func checkSpace(settings *config.Broker, p *restore.Planned, allowLow bool, free
 		cache := min(p.TieredBytes, settings.Int("remote.storage.cache.bytes"))
 		switch {
 		case s.Needed > s.Free && allowLow:
-			p.Warnings = append(p.Warnings, shortage)
+			p.Warnings = append(p.Warnings, shortage+": "+spaceRemedy)
 		case s.Needed > s.Free:
 			refusal = &problem.Error{What: "not enough free space", Why: shortage,
-				Next: "choose a larger disk or another " + config.RemoteURL + "; a branch can use --no-copy or " +
-					"--topics; --allow-low-space restores anyway"}
+				Next: spaceRemedy + "; --allow-low-space restores anyway"}
 		case i == 0 && s.Needed+cache > s.Free:
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the download cache can use up the free space in %s: "+
 				"set remote.storage.cache.bytes below %d", s.Directory, s.Free-s.Needed))

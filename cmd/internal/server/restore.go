@@ -94,7 +94,7 @@ func Restore(a *shell.App) *cobra.Command {
 	dry := f.Bool("dry-run", false, "show what would be restored, and exit")
 	f.BoolVar(&r.allowDamage, "allow-damage", false,
 		"restore although objects are missing; reading their offsets fails")
-	f.BoolVar(&r.allowLowSpace, "allow-low-space", false, "restore although the records do not fit on the disk")
+	f.BoolVar(&r.allowLowSpace, "allow-low-space", false, "create a branch although its records do not fit on the disk")
 	f.BoolVar(&r.resetAdmin, "reset-admin", false,
 		"with --secure: give the restored user admin the password in secure/")
 	return shell.PrintsTable(a, cmd, backupcmd.PlanTable, func(ctx context.Context, args []string) (*backup.Plan,
@@ -158,7 +158,9 @@ func (r *restoring) plan(
 	if err != nil {
 		return p, err
 	}
-	if err := backupcmd.CheckSpace(settings, p, r.allowLowSpace); err != nil {
+	// The space is an estimate, which must not stop the recovery of a lost cluster.
+	allowLow := r.allowLowSpace || !r.Requested.Branch
+	if err := backupcmd.CheckSpace(settings, p, allowLow); err != nil {
 		return p, err
 	}
 	if r.sharesBackup(settings) && p.Restore.ID == "" { // a start logs it
