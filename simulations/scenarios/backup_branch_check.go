@@ -46,8 +46,8 @@ func (s branchStore) check(key string) {
 	}
 }
 
-// checkLink sees every message to an actor of the original, and holds that it never has a link to the branch. A node
-// can neither register nor gossip without one, because the original dials back whoever connects.
+// checkLink sees every message to an actor of the original, and checks that it never has a link to the branch. A node
+// can neither register nor gossip without one, because the original connects back to each node that connects to it.
 func (b *branchRun) checkLink(n *node, msg any) {
 	if m, ok := msg.(*peer.Changed); ok && m.Up && strings.HasPrefix(m.Peer.Reached, "branch-") {
 		b.fail("%s has a link to %s", n.host.Name, m.Peer.Reached)

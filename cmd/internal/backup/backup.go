@@ -97,7 +97,7 @@ func explain(err error, url string) error {
 			p.Next += "; a restore with --allow-damage brings back the rest"
 		}
 	default:
-		p.Next = "check the URL, and the endpoint and credentials in the remote.storage.* settings"
+		p.Next = "check the URL, and the endpoint and credentials in the backup.* or remote.storage.* settings"
 	}
 	p.Why = err.Error()
 	return p

@@ -22,7 +22,8 @@ const statusPoll = 200 * time.Millisecond
 
 var errBackupsOff = &problem.Error{
 	What: "backups are off", Kind: problem.Unhealthy,
-	Next: "set backup.enable=true, remote.storage.url and backup.encryption.key on every node",
+	Next: "set backup.enable=true, remote.storage.url and backup.encryption.key on every node; " +
+		"a branch also needs its own backup.url",
 }
 
 func statusCommand(a *shell.App) *cobra.Command {

@@ -18,7 +18,7 @@ const (
 
 func movedKey(sequence int64) string { return fmt.Sprintf("%s%020d", movedPrefix, sequence) }
 
-// LeaveNote says in the previous store that the catalog goes on in the active one.
+// LeaveNote says in the previous store that the catalog continues in the active one.
 func LeaveNote(previous bucket.Client, meta Metadata, done func(error)) {
 	previous.Upload(movedKey(meta.Active.Sequence), []byte(meta.Stores.Own), done)
 }

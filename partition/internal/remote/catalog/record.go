@@ -59,8 +59,8 @@ func (a *actor) mayUseLocation(meta Metadata) bool {
 	return !meta.elsewhere() || a.follows && !a.isCopy || len(tiering.Users(meta.Active, meta.Nodes())) == 0
 }
 
-// hasStranger reports whether a live node uses a location that the metadata does not name.
-func (m Metadata) hasStranger() bool {
+// hasNodeElsewhere reports whether a live node uses a location that the metadata does not name.
+func (m Metadata) hasNodeElsewhere() bool {
 	return m.Records && slices.ContainsFunc(m.Nodes(), func(n tiering.NodeStores) bool {
 		return n.Own != "" && slices.Contains(m.Live, n.Node) && !m.Active.IsAt(m.Active.UsedBy(n.StoreLocations))
 	})

@@ -144,7 +144,7 @@ func (a *actor) heartbeatDue(meta Metadata) bool {
 	if a.writeFailed && a.ctx.Mono() >= a.writeAt+a.Interval {
 		return true // the node may have nothing else to write
 	}
-	if age >= locationBeat && meta.hasStranger() || age >= Tick(a.Interval) && meta.elsewhere() {
+	if age >= locationBeat && meta.hasNodeElsewhere() || age >= Tick(a.Interval) && meta.elsewhere() {
 		return true
 	}
 	if meta.Housekeeper {

@@ -89,7 +89,7 @@ func (m *mover) begin(meta catalog.Metadata) {
 func (m *mover) finish(more bool, err error) {
 	if err != nil && bucket.KindOf(err) != bucket.MoveBlocked {
 		err = fmt.Errorf("%w; if the previous store is gone for good, remove remote.storage.previous.url, so that "+
-			"its records come from the backup", err)
+			"its records are repaired from the backup, if there is one", err)
 	}
 	m.Report(m.ctx, catalog.TaskMove, err)
 	m.done(more, err)
@@ -117,7 +117,7 @@ func (m *mover) advance(c *tiering.Catalog, meta catalog.Metadata) {
 	})
 }
 
-// collectHead appends the extents of a head that the pass has left. If todo fills up, next says where to go on.
+// collectHead appends the extents of a head that the pass has left. If todo fills up, next says where to resume.
 func (m *mover) collectHead(h *tiering.Head, todo *[]located, next *protocol.StoreMove, done func(error)) {
 	from := int64(0)
 	if h.Partition == m.at.Partition {
@@ -158,7 +158,7 @@ func (m *mover) collectHead(h *tiering.Head, todo *[]located, next *protocol.Sto
 	})
 }
 
-// noteDamage returns the error, unless it concerns only the extent. The pass then goes on.
+// noteDamage returns the error, unless it concerns only the extent. The pass then continues.
 func (m *mover) noteDamage(e located, err error) error {
 	if !bucket.IsDamage(err) {
 		return err

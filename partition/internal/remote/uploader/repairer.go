@@ -286,7 +286,7 @@ func (r *repairer) replace(h *tiering.Head, change tiering.Replace, then func(bo
 		if applied {
 			sum := tiering.Summarize(change.New)
 			r.Repaired.Add(sum.Bytes)
-			r.ctx.Logger().Warn("tiered storage has lost records, and has taken them from the backup", "topic", h.Topic,
+			r.ctx.Logger().Warn("repaired missing or corrupt tiered records from the backup", "topic", h.Topic,
 				"partition", h.Partition.Partition, "offset", sum.Base, "bytes", sum.Bytes,
 				"next", "remove any lifecycle rule that expires objects")
 		}
