@@ -29,7 +29,8 @@ func checkSpace(settings *config.Broker, p *restore.Planned, allowLow bool, free
 	var refusal error
 	for i, s := range spaceNeeded(settings, p) {
 		var err error
-		if s.Free, err = free(s.Directory); err != nil {
+		s.Free, err = free(s.Directory)
+		if err != nil {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("cannot check the free space in %s: %v", s.Directory, err))
 			continue
 		}

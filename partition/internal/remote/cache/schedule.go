@@ -160,10 +160,10 @@ func (s *schedule) plan(now time.Duration) (p plan) {
 
 // compare orders readers by their turn.
 func (s *schedule) compare(a, b *reader) int {
-	switch {
-	case a.established == b.established:
+	switch a.established {
+	case b.established:
 		return cmp.Compare(a.served, b.served)
-	case a.established == s.favoured:
+	case s.favoured:
 		return -1
 	}
 	return 1
