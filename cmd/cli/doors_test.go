@@ -31,7 +31,7 @@ var asking = map[string]string{
 	"apply":         "-f " + aManifest, "diff": "-f " + aManifest, "export": "",
 	"cluster verify": "", "cluster actors": "", "cluster maintenance": "1",
 	"cluster set-aside list": "", "cluster set-aside export": "--to saved", "cluster set-aside discard": "--yes",
-	"cluster tiering claim": "--yes", "cluster tiering discard": "t --yes",
+	"cluster tiering claim": "--yes", "cluster tiering discard": "t --yes", "cluster tiering move-status": "",
 	"backup status": "", "topic restore": "t",
 	"cluster accept-loss": "--yes",
 	"streams describe":    "g", "streams list": "", "streams reset": "g --yes", "streams topology": "g",
