@@ -13,7 +13,7 @@ func TestRemoteMetricsNeedAStoreOrAProblem(t *testing.T) {
 	for series, s := range map[int]partition.RemoteStatus{
 		0:          {},
 		kinds:      {Problems: []partition.RemoteProblem{{Kind: "unconfigured"}}},
-		kinds + 10: {Configured: true, Requests: map[string]int64{"put": 1}},
+		kinds + 11: {Configured: true, Requests: map[string]int64{"put": 1}},
 	} {
 		out := make(chan prometheus.Metric, 100)
 		remoteMetrics(out, s)
