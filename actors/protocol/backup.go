@@ -83,6 +83,8 @@ type Restore struct {
 	NoCopy bool
 	// KeepsOffsets says that the compacted topics that are written again keep their offsets.
 	KeepsOffsets bool
+	// OwnBackup says that the branch begins no backup series in a store that has one of another cluster.
+	OwnBackup bool
 }
 
 // OfCluster reports whether it restores a whole cluster.

@@ -70,7 +70,7 @@ func (h *hasher) restore(r *protocol.Restore) {
 	}
 	h.numbers(r.Point, r.PointTime, r.Started, flag(r.Groups), int64(r.Phase), int64(r.ProducerID))
 	if r.Branch || r.NoCopy || r.KeepsOffsets {
-		h.numbers(flag(r.Branch), flag(r.NoCopy), flag(r.KeepsOffsets))
+		h.numbers(flag(r.Branch), flag(r.NoCopy), flag(r.KeepsOffsets), flag(r.OwnBackup))
 	}
 	for i, id := range r.Topics {
 		h.text(string(id[:]))

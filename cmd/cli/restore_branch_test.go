@@ -46,6 +46,25 @@ func TestARestoreBesideItsOriginalPausesConnectors(t *testing.T) {
 	}
 }
 
+func TestADrillFromACopyOfTheBackupAddsNoSeriesToTheOriginal(t *testing.T) {
+	t.Parallel()
+	addr, store, copied := testkit.Address(t), t.TempDir(), t.TempDir()
+	expect, flags := expectOnce(t, addr), " "+strings.Join(backupFlags(store), " ")
+	stop := serveUntil(t, "start"+flags+nodeFlags("PLAINTEXT", addr, t.TempDir()), `"ready"`)
+	expect("topic create orders", 0)
+	expect("backup status --wait 1m", 0)
+	stop()
+	if err := os.CopyFS(copied, os.DirFS(store)); err != nil {
+		t.Fatal(err)
+	}
+
+	drill := "restore file://" + copied + " --branch" + flags + nodeFlags("PLAINTEXT", addr, t.TempDir())
+	serveUntil(t, drill, "give it its own backup.url")()
+	if series, err := os.ReadDir(filepath.Join(store, "backups")); err != nil || len(series) != 1 {
+		t.Fatalf("the original's store has the series %v: %v", series, err)
+	}
+}
+
 func TestOfflineToolsTellARestoredClusterFromItsOriginal(t *testing.T) {
 	t.Parallel()
 	addr, store := testkit.Address(t), t.TempDir()

@@ -295,6 +295,7 @@ func (r *restoring) config() *protocol.Restore {
 	return &protocol.Restore{
 		ID: r.ID, URL: r.URL, Series: r.Series, Point: r.Point, PointTime: r.PointTime, Started: r.Started,
 		Branch: r.Branch, Selection: r.Requested.Topics, NoCopy: r.Requested.NoCopy, KeepsOffsets: r.KeepsOffsets,
+		OwnBackup: r.Requested.Branch,
 	}
 }
 

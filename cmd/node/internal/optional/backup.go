@@ -105,6 +105,7 @@ func (b *Backups) metadata() backup.Metadata {
 			restores[r.ID] = r.Source
 		}
 	}
+	origin := img.ClusterRestore()
 	return backup.Metadata{
 		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: b.Images.InTouch(),
 		Cluster: b.Cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
@@ -126,6 +127,7 @@ func (b *Backups) metadata() backup.Metadata {
 		},
 		Settings: func() ([]byte, error) { return restore.EncodeSettings(img, values, backup.Omissions{}) },
 		Extended: img.Level() >= image.LevelPartialBackups, Exclude: b.Images.Broker().List(config.BackupExclude),
+		OwnBackup:       origin != nil && origin.OwnBackup,
 		SettingsWithout: func(o backup.Omissions) ([]byte, error) { return restore.EncodeSettings(img, values, o) },
 	}
 }

@@ -79,6 +79,8 @@ type Metadata struct {
 	Alarm string
 	// Exclude is backup.exclude.topics.
 	Exclude []string
+	// OwnBackup is that of the protocol.Restore that has created the cluster.
+	OwnBackup bool
 	// SettingsWithout replaces Settings if Extended is set.
 	SettingsWithout func(status.Omissions) ([]byte, error)
 }

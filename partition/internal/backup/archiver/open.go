@@ -62,6 +62,9 @@ func (a *attempt) discover(done func(error)) {
 		highest = number // the name of a lost series is not used again
 	}
 	ListSeries(a.root, func(names []string, err error) {
+		if err == nil {
+			err = a.checkOwnStore(names)
+		}
 		if err != nil {
 			done(storeError{err})
 			return
@@ -89,6 +92,16 @@ func (a *attempt) discover(done func(error)) {
 			a.choose(found, highest, done)
 		})
 	})
+}
+
+// checkOwnStore keeps a branch out of the backup of its original, whichever copy of that it was restored from. A second
+// series there would make the original's restore commands ambiguous.
+func (a *attempt) checkOwnStore(series []string) error {
+	if !a.meta.OwnBackup || len(series) == 0 || len(seriesOf(a.meta.Cluster, slices.Clone(series))) > 0 {
+		return nil
+	}
+	return fmt.Errorf("this branch writes no backup to %s, which has the series %s of another cluster: "+
+		"give it its own backup.url, or set backup.enable=false", a.config.URL, series[0])
 }
 
 type candidate struct {
