@@ -20,8 +20,8 @@ import (
 type Point struct {
 	Ref
 	Series, Cluster string
-	// Latest is the last restore point of the series.
-	Latest Ref
+	// Latest is the last restore point of the series, and Oldest the first that has not expired.
+	Latest, Oldest Ref
 	// Damaged are the retained points of the series in which the cluster has found damage.
 	Damaged status.PointRanges
 	// Settings is what Metadata.Settings has returned.

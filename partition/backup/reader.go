@@ -242,6 +242,7 @@ func (r *Reader) Open(sel Selector, then func(*Point, error)) {
 			p.known = h.Damage
 			p.Damaged = h.Damage.From(h.Oldest.Point)
 			p.Latest = h.Latest
+			p.Oldest = h.Oldest
 			switch {
 			case err != nil:
 				done(err)

@@ -137,7 +137,7 @@ func (p *planner) compare(done func(error)) {
 		for _, d := range latest.Deleted {
 			if d.ID == p.topics[0].id().String() {
 				last = d.Last.Point
-			} else if d.Topic == p.Topic {
+			} else if d.Topic == p.Topic && d.Last.Point >= s.Oldest.Point {
 				p.warn("another topic named %s was deleted after point %d (%s); --point or --at restores that one",
 					d.Topic, d.Last.Point, backup.FormatTime(d.Last.Time))
 			}
@@ -176,9 +176,12 @@ func (p *planner) choose(latest *Source) error {
 	case len(found) == 0:
 		hint := "; it may be newer than that, or deleted for longer than backup.retention.ms"
 		for _, d := range latest.Deleted {
-			if d.Topic == p.Topic {
-				hint = fmt.Sprintf("; the last one that has it is %d (%s)", d.Last.Point,
-					backup.FormatTime(d.Last.Time))
+			if d.Topic != p.Topic {
+				continue
+			}
+			hint = fmt.Sprintf("; the last one that has it is %d (%s)", d.Last.Point, backup.FormatTime(d.Last.Time))
+			if d.Last.Point < s.Oldest.Point {
+				hint += ", which has expired after backup.retention.ms"
 			}
 		}
 		return fmt.Errorf("%w: restore point %d (%s) has no topic %s%s",

@@ -90,3 +90,14 @@ func TestThePlanNamesAnEarlierTopicOfTheSameName(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlanOffersNoExpiredPoint(t *testing.T) {
+	w := start(t, troupetest.Set("backup.retention.ms", "300"))
+	w.create("t", 1)
+	w.awaitPoint()
+	w.delete("t")
+	w.until("the refusal says that the topic's points have expired", func() bool {
+		_, fault := w.restoreTopic(backup.TopicRequest{Topic: "t", DryRun: true})
+		return strings.Contains(fault.Reason, "which has expired")
+	})
+}
