@@ -47,6 +47,7 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 
 	command := "restore" + url + restoreKey + nodeFlags("PLAINTEXT", addr, restored)
 	expect("backup list"+url, 0, "SERIES POINT")
+	expect("backup list"+url+restoreKey+"x", 0, "needs another key")
 	expect("backup list file://"+t.TempDir(), shell.ExitNotFound, "no backup")
 	expect("backup verify"+url+restoreKey, 0, "orders 1 1 2", "can be restored")
 	expect("backup verify"+url, shell.ExitUsage, "backup.encryption.key")

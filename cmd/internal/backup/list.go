@@ -23,6 +23,7 @@ type pointRow struct {
 	Bytes      int64  `json:"bytes" doc:"the size of its records; points share their objects"`
 	Error      string `json:"error,omitempty" doc:"why it cannot be read"`
 	Damage     string `json:"damage,omitempty" doc:"a missing, corrupt or archived object that it needs"`
+	NeedsKey   bool   `json:"needs_key,omitempty" doc:"the given backup.encryption.key lacks its key"`
 
 	Omitted backup.Omissions `json:"omitted,omitzero" doc:"what it does not have"`
 }
@@ -31,6 +32,8 @@ func (r pointRow) state() string {
 	switch o := r.Omitted; {
 	case r.Damage != "":
 		return "damaged"
+	case r.NeedsKey:
+		return "needs another key"
 	case len(o.Lacking) > 0:
 		var names []string
 		for _, l := range o.Lacking {
@@ -131,19 +134,20 @@ func (l *listing) readSeries(s backup.Series, done func(error)) {
 			done(err)
 			return
 		}
-		l.reader.Audit(s.Name, points[len(points)-1].Point, points[0].Point, func(failed map[int64]error, err error) {
+		l.reader.Audit(s.Name, points[len(points)-1].Point, points[0].Point, func(found backup.Audited, err error) {
 			for _, p := range points {
-				l.add(s.Name, p, failed[p.Point])
+				l.add(s.Name, p, found)
 			}
 			done(err)
 		})
 	})
 }
 
-func (l *listing) add(series string, p backup.Listed, damage error) {
+func (l *listing) add(series string, p backup.Listed, found backup.Audited) {
+	damage := found.Damaged[p.Point]
 	l.rows = append(l.rows, pointRow{
 		Series: series, Point: p.Point, Time: p.Time, Topics: p.Topics, Partitions: p.Partitions, Bytes: p.Bytes,
-		Error: display.ErrorText(p.Err), Damage: display.ErrorText(damage),
+		Error: display.ErrorText(p.Err), Damage: display.ErrorText(damage), NeedsKey: found.Locked[p.Point],
 		Omitted: *cmp.Or(p.Omitted, &backup.Omissions{}),
 	})
 	l.damage = cmp.Or(l.damage, p.Err, damage)

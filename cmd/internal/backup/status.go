@@ -170,6 +170,9 @@ func statusTable(r admin.BackupReport) [][]string {
 
 func enabledRows(r admin.BackupReport) [][]string {
 	latest, oldest, retention := "none yet", "-", "unlimited"
+	if r.Series == "" && r.Failure != "" {
+		latest = "unknown"
+	}
 	if r.Latest != nil {
 		latest, oldest = formatRef(*r.Latest)+", "+display.Ago(r.Age), formatRef(*r.Oldest)
 	}

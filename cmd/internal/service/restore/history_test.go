@@ -85,12 +85,12 @@ func (w *world) audit(archived string) map[int64]error {
 	w.must(err)
 	defer store.Close()
 	s := w.status()
-	failed, err := restore.Await(w.ctx, archive{store, archived}, nil,
-		func(r *backup.Reader, done func(map[int64]error, error)) {
+	found, err := restore.Await(w.ctx, archive{store, archived}, nil,
+		func(r *backup.Reader, done func(backup.Audited, error)) {
 			r.Audit(s.Series, s.Oldest.Point, s.Latest.Point, done)
 		})
 	w.must(err)
-	return failed
+	return found.Damaged
 }
 
 func (w *world) entryPath(sequence int64) string {

@@ -22,6 +22,8 @@ type Audit struct {
 	Keys points.Keys
 	// Failed has the reason for each such point. An entry that cannot be read counts as a point.
 	Failed map[int64]error
+	// Locked has the points that need a key which Keys lack.
+	Locked map[int64]bool
 
 	// download, unless nil, chooses the chunks whose content is checked.
 	download func(l *points.Log, key string) bool
@@ -57,6 +59,7 @@ const entriesAtOnce = 8
 // the access to the store.
 func (a *Audit) Run(first, last int64, then func(error)) {
 	a.Failed = map[int64]error{}
+	a.Locked = map[int64]bool{}
 	a.neededUntil = map[string]int64{}
 	from := first
 	bucket.Steps(then,
@@ -140,6 +143,9 @@ func (a *Audit) checkPoint(point int64, then func(error)) {
 		func(done func(error)) { bucket.Each(len(logs), 1, checkLog, done) },
 		func(done func(error)) {
 			a.judge(point, a.faultsOf(logs))
+			if a.locked == point {
+				a.Locked[point] = true
+			}
 			done(nil)
 		})
 }
