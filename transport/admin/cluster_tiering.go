@@ -99,8 +99,8 @@ var tieringAdvice = map[status.TieringProblemKind]string{
 	"missing":      repairsItself + "restore the object or an earlier version of it; check the store's lifecycle rules",
 	"unchecked":    "run 'troupe cluster upgrade', after which the cluster changes only one store",
 	"move_blocked": "change what the reason names; the cluster keeps its present store meanwhile",
-	"lost": repairsItself + "accept the loss by deleting the records up to the end of the gap: " +
-		"troupe topic trim TOPIC -p PARTITION --to OFFSET",
+	"lost": repairsItself + "seek consumers past the gap, or accept the loss by deleting all records up to its end, " +
+		"also the intact earlier ones: troupe topic trim TOPIC -p PARTITION --to OFFSET",
 	"set_aside": "the records may have been acknowledged; to delete them: troupe cluster tiering discard TOPIC",
 	"unowned":   "check whether the cluster metadata was restored from a backup that is older than the topic",
 	"behind": "check the store's throughput and remote.log.manager.copy.max.bytes.per.second, " +

@@ -106,7 +106,7 @@ func planClaim(ctx context.Context, c *admin.Client) (s claimedStore, _ error) {
 	for _, p := range report.Problems {
 		if p.Kind == "mismatch" && p.Node == b.Node {
 			s.Risk = "the catalog is incomplete, so uploaded records that it no longer names are lost, " +
-				"unless the backup has them"
+				"unless the backup has them; records that were deleted after the last restore point can come back"
 		}
 	}
 	return s, err

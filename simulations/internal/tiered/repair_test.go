@@ -68,6 +68,32 @@ func TestALostStoreIsRefilledFromTheBackup(t *testing.T) {
 	}
 }
 
+func TestAStoreFromAnEarlierCopyServesNoDeletedRecord(t *testing.T) {
+	for name, start := range map[string]int{"within the copy": 155, "beyond the copy": 350, "to the end": 400} {
+		t.Run(name, func(t *testing.T) {
+			w, earlier := filled(t, withBackup(t)...), t.TempDir()
+			w.Stop(1)
+			w.must(os.CopyFS(earlier, os.DirFS(w.bucket)))
+			w.Restart(1)
+			w.produce(numbered(300, 400)...)
+			w.awaitRemoteOnly()
+			w.deleteBefore(int64(start))
+			w.awaitPoint()
+			w.Stop(1)
+			w.must(os.RemoveAll(w.bucket))
+			w.must(os.CopyFS(w.bucket, os.DirFS(earlier)))
+			w.Restart(1)
+			w.awaitProblem("mismatch")
+			w.claim()
+			w.produce(numbered(400, 410)...)
+			w.awaitUploaded()
+			testkit.Until(w, "the records are deleted again", func() bool { return w.offset(earliest) >= int64(start) })
+			w.awaitHealthy(1)
+			w.expect(start, 410)
+		})
+	}
+}
+
 func TestACorruptObjectIsRepairedForItsReader(t *testing.T) {
 	w := create(t, nil, withBackup(t)...)
 	aborting := w.dial(kgo.TransactionalID("aborts"))

@@ -152,7 +152,7 @@ func (a *agent) prepare(p *plan, h *view.Handle, v *view.View, d *draft, start i
 	switch {
 	case restart:
 	case l.End <= start || l.Start == l.End:
-		restart = l.Start != start || l.End != start
+		restart = (l.Start != start || l.End != start) && !d.remembersDeletion(v, start)
 	case !checked:
 		if restart, err = d.diverges(v); err != nil {
 			return err

@@ -73,3 +73,13 @@ func knowsStart(v *view.View) bool {
 	r := view.OfView(v).Remote
 	return v.CheckStart() == protocol.None && (r == nil || r.Head != nil || r.Deleted >= v.LogStartOffset)
 }
+
+// remembersDeletion reports whether an empty draft begins above the replica's start only because tiered storage has
+// gone back to an earlier state. Tiered storage then learns the start offset from the backup.
+func (d *draft) remembersDeletion(v *view.View, start int64) bool {
+	l, r := d.log, view.OfView(v).Remote
+	if r == nil || r.Head == nil || l.Start <= start || l.Start > v.LocalStartOffset() {
+		return false
+	}
+	return r.Head.DeletedBefore(l.Start, d.synced) >= min(l.Start, r.Head.End)
+}

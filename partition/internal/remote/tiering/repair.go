@@ -18,9 +18,13 @@ type Repair struct {
 	Whole bool
 }
 
+// ErrBackupBehind refuses a repair although the backup has the damaged records.
+var ErrBackupBehind = errors.New("the backup lacks later records whose tombstones compaction may have removed, so " +
+	"a repair could bring back deleted keys")
+
 // PlanRepair plans that of the root's extents [first, last], none of which can be read. backup has the partition's
-// records up to the offset decided, below which no transaction is open.
-func (h *Head) PlanRepair(first, last int, backup *Head, decided int64) (Repair, error) {
+// records up to the offset decided, below which no transaction is open. compact is the topic's cleanup policy.
+func (h *Head) PlanRepair(first, last int, backup *Head, decided int64, compact bool) (Repair, error) {
 	damaged := h.Extents[first]
 	r := Repair{From: max(damaged.Base, h.Start)}
 	if backup.Start > r.From && first == 0 && damaged.IsLost() {
@@ -42,13 +46,39 @@ func (h *Head) PlanRepair(first, last int, backup *Head, decided int64) (Repair,
 	if damaged.IsLost() && first == last {
 		r.To = min(r.To, decided)
 	}
-	if backup.Start > r.From || decided < r.To || r.To <= r.From {
+	switch {
+	case r.Whole && backup.Start <= r.From && damaged.End <= decided && decided < r.To:
+		return r, ErrBackupBehind
+	case backup.Start > r.From || decided < r.To || r.To <= r.From:
 		return r, fmt.Errorf("the backup has only the offsets [%d, %d)", backup.Start, max(backup.Start, decided))
+	}
+	// The extents before lost ones are from an earlier state of the store. They may have values whose tombstones the
+	// backup has dropped since.
+	if compact && damaged.IsLost() && first > 0 {
+		r.Old = h.Extents[:last+1]
+		r.From = h.Start
+		r.Whole = true
+	}
+	if backup.Start > r.From {
+		return r, fmt.Errorf("the backup lacks the offsets below %d, whose deleted keys could come back", backup.Start)
 	}
 	if !h.agreesWith(backup.LeaderEpochs(), r) {
 		return r, errors.New("the backup has records of other leader epochs at these offsets")
 	}
 	return r, nil
+}
+
+// DeletedBefore returns the start offset of a head that a claim has taken from an earlier state of the store. start is
+// the one that the cluster's backup has seen at a time. Records that were uploaded later may have reused their offsets.
+func (h *Head) DeletedBefore(start, seen int64) int64 {
+	deleted := h.Start
+	for _, e := range h.Extents {
+		if e.Base >= start || !e.IsLost() && e.Uploaded > seen {
+			break
+		}
+		deleted = max(deleted, min(e.End, start))
+	}
+	return deleted
 }
 
 // agreesWith reports whether some epochs can be those of the records that a repair replaces.

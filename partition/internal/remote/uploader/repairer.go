@@ -30,10 +30,13 @@ type repairer struct {
 	*worker
 	backups []Backup      // of the round, from its first repair on
 	source  bucket.Client // of the current repair
+	// compared has the claim after which the start offset of each led head was compared with the backup's.
+	compared map[protocol.TopicPartition]int32
 }
 
 func (r *repairer) round() {
 	state, suspects := r.Catalog.State(), r.Bucket.Suspects.List()
+	var claimed []*tiering.Head
 	r.store.Offload(func() error {
 		if r.Backup == nil {
 			return nil
@@ -42,6 +45,9 @@ func (r *repairer) round() {
 			if l.head == nil {
 				return
 			}
+			if l.head.Claim > 0 {
+				claimed = append(claimed, l.head)
+			}
 			for _, e := range l.head.Extents {
 				if e.IsLost() {
 					suspects = append(suspects, bucket.Suspect{Partition: l.Partition, Base: e.Base})
@@ -49,7 +55,7 @@ func (r *repairer) round() {
 			}
 		})
 		return nil
-	}, func(error) { r.examineAll(suspects) })
+	}, func(error) { r.repeatDeletions(claimed, func() { r.examineAll(suspects) }) })
 }
 
 func (r *repairer) examineAll(suspects []bucket.Suspect) {
@@ -210,18 +216,23 @@ func (r *repairer) openBackup(done func(error)) {
 // begun a new series, and finds them in its original's. What the original has deleted is lost here, not deleted.
 func (r *repairer) choose(h *tiering.Head, first, last int) (*points.Log, tiering.Repair, error) {
 	var failure error
-	meta := r.Metadata()
+	meta, replica := r.Metadata(), r.Table.Get(h.Partition)
+	compact := replica == nil || replica.View().Config == nil || replica.View().Config.Compact // if in doubt
 	for _, b := range r.backups {
 		log := b.Catalog.Log(h.Partition)
 		if log == nil || log.Key != "" || !meta.Ready {
 			continue
 		}
-		plan, err := h.PlanRepair(first, last, log.Head(), log.FirstUndecided())
+		plan, err := h.PlanRepair(first, last, log.Head(), log.FirstUndecided(), compact)
 		if err == nil && (len(plan.Old) > 0 || meta.Includes(protocol.MetadataPosition(b.Catalog.Metadata))) {
 			r.source = b.Store
 			return log, plan, nil
 		}
 		failure = cmp.Or(failure, err)
+	}
+	if errors.Is(failure, tiering.ErrBackupBehind) {
+		return nil, tiering.Repair{}, fmt.Errorf("%w; unless the backup catches up, put the object back, or read "+
+			"the records from 'troupe topic restore --as'", failure)
 	}
 	failure = cmp.Or(failure, errors.New("its latest point lacks them, or their topic is secret"))
 	return nil, tiering.Repair{}, fmt.Errorf("%w; an earlier point or series may have them: see 'troupe backup list' "+
@@ -288,10 +299,18 @@ func (r *repairer) replace(h *tiering.Head, change tiering.Replace, then func(bo
 			r.Repaired.Add(sum.Bytes)
 			r.ctx.Logger().Warn("repaired missing or corrupt tiered records from the backup", "topic", h.Topic,
 				"partition", h.Partition.Partition, "offset", sum.Base, "bytes", sum.Bytes,
-				"next", "remove any lifecycle rule that expires objects")
+				"next", nextAfterRepair(change))
 		}
 		then(applied, err)
 	})
+}
+
+// nextAfterRepair returns the advice for the log. The start offset of lost records is as old as the backup's.
+func nextAfterRepair(change tiering.Replace) string {
+	if slices.ContainsFunc(change.Old, tiering.Extent.IsLost) {
+		return "repeat any 'troupe topic trim' since the last restore point: its records can be back"
+	}
+	return "remove any lifecycle rule that expires objects"
 }
 
 // edit commits a change in the name of the head's leader. The catalog reports its own failures.
