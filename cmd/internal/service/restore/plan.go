@@ -44,6 +44,8 @@ type Request struct {
 	AllowDamage bool
 	// RefusePartial fails the plan of every partial point, and never chooses an earlier one instead.
 	RefusePartial bool
+	// OriginSeries is the series from which the cluster that gets the topic was restored, or empty.
+	OriginSeries string
 	// MustPin fails the plan without a pin. Otherwise that is a warning, because the store may be read-only.
 	MustPin bool
 	// ID is that of the restore, which pins the point. Empty is a dry run.
@@ -175,6 +177,9 @@ func (p *planner) choose(latest *Source) error {
 		return fmt.Errorf("%w: %s is restored only with its cluster", backup.ErrNoPoint, p.Topic)
 	case len(found) == 0:
 		hint := "; it may be newer than that, or deleted for longer than backup.retention.ms"
+		if p.OriginSeries != "" && p.OriginSeries != s.Series {
+			hint += "; for a topic from before this cluster's restore, add --series=" + p.OriginSeries
+		}
 		for _, d := range latest.Deleted {
 			if d.Topic != p.Topic {
 				continue

@@ -340,6 +340,9 @@ func (r *restorer) plan(m *topicRequest) {
 		URL:      url, As: m.As, Groups: m.Groups, AllowDamage: m.AllowDamage, Now: r.ctx.Now(), Secret: r.Secret,
 		MustPin: r.Settings.Bool(config.BackupEnable), // this cluster would delete the point under its own restore
 	}
+	if origin := r.Images.Load().ClusterRestore(); origin != nil {
+		req.OriginSeries = origin.Series
+	}
 	r.plans++
 	if !m.DryRun {
 		req.ID = NewID(r.ctx.Rand())

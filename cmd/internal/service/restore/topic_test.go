@@ -101,3 +101,17 @@ func TestThePlanOffersNoExpiredPoint(t *testing.T) {
 		return strings.Contains(fault.Reason, "which has expired")
 	})
 }
+
+func TestARestoredClusterNamesTheSeriesWithItsEarlierTopics(t *testing.T) {
+	w := start(t)
+	w.create("t", 1)
+	w.awaitPoint()
+	w.delete("t")
+	point, series := w.awaitPoint(), w.status().Series
+	restored := w.restored(point, troupetest.Set("backup.url", w.url()), troupetest.Set("backup.enable", "true"))
+	restored.awaitPoint()
+	_, fault := restored.restoreTopic(backup.TopicRequest{Topic: "t", DryRun: true})
+	if !strings.Contains(fault.Reason, "--series="+series) {
+		t.Errorf("the refusal is %v", fault)
+	}
+}
