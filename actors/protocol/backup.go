@@ -85,6 +85,8 @@ type Restore struct {
 	KeepsOffsets bool
 	// OwnBackup says that the branch begins no backup series in a store that has one of another cluster.
 	OwnBackup bool
+	// TablePlaces identify where the original of a branch keeps its Iceberg tables.
+	TablePlaces []string
 }
 
 // OfCluster reports whether it restores a whole cluster.

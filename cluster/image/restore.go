@@ -65,7 +65,7 @@ func (m *Image) AwaitsRestore(tp protocol.TopicPartition) bool {
 
 func (h *hasher) restore(r *protocol.Restore) {
 	names := []string{r.ID, r.URL, r.Series, r.Name, string(r.Source[:])}
-	for _, s := range slices.Concat(names, r.Warnings, r.Selection) {
+	for _, s := range slices.Concat(names, r.Warnings, r.Selection, r.TablePlaces) {
 		h.text(s)
 	}
 	h.numbers(r.Point, r.PointTime, r.Started, flag(r.Groups), int64(r.Phase), int64(r.ProducerID))

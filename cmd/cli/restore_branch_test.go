@@ -65,6 +65,32 @@ func TestADrillFromACopyOfTheBackupAddsNoSeriesToTheOriginal(t *testing.T) {
 	}
 }
 
+func TestABranchWithItsOriginalsSettingsLeavesItAlone(t *testing.T) {
+	t.Parallel()
+	original, addr, store, lake := testkit.Address(t), testkit.Address(t), t.TempDir(), t.TempDir()
+	shared := " " + strings.Join(backupFlags(store), " ") + " --set iceberg.storage.url=file://" + lake
+	serveUntil(t, "start"+shared+nodeFlags("PLAINTEXT", original, t.TempDir()), `"ready"`)
+	inOriginal := expectOnce(t, original)
+	inOriginal("topic create orders", 0)
+	inOriginal("backup status --wait 1m", 0)
+
+	branch := "restore file://" + store + " --branch" + shared + nodeFlags("PLAINTEXT", addr, t.TempDir())
+	advertising := branch + " --set advertised.listeners=PLAINTEXT://" + original
+	inOriginal(advertising, shell.ExitFailed, "another broker responds", "set advertised.listeners")
+	inOriginal(advertising+" --dry-run", 0, "another broker responds")
+
+	serveUntil(t, branch+" --set connect.enable=true --set connect.bootstrap.servers="+original+
+		" --set connect.listeners=http://"+testkit.Address(t), "leads to another cluster")
+	expectOnce(t, addr)("topic alter orders -c iceberg.enable=true", 0)
+	testkit.Until(t, "the table is refused", func() bool {
+		stdout, _, _ := runToEnd(t, "", "topic describe orders -b "+addr)
+		return strings.Contains(stdout, "this cluster is a branch")
+	})
+	if files := testkit.ReadFiles(lake); len(files) > 0 {
+		t.Errorf("the branch has written %d files to the original's location", len(files))
+	}
+}
+
 func TestOfflineToolsTellARestoredClusterFromItsOriginal(t *testing.T) {
 	t.Parallel()
 	addr, store := testkit.Address(t), t.TempDir()

@@ -21,6 +21,8 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -38,6 +40,7 @@ type inside struct {
 	broker   *config.Broker
 	settings connect.Config // as they were given
 	health   workerhealth.Watcher
+	branch   string // the cluster ID if the broker belongs to a branch; set before start
 
 	mu      sync.Mutex
 	stopped bool   // guarded by mu
@@ -125,7 +128,33 @@ func (in *inside) run(ctx context.Context, bound []string, levels *rest.Levels, 
 	if err != nil {
 		return err
 	}
+	if err := in.checkBranch(ctx, client); err != nil {
+		return err
+	}
 	return work(client, ctx, settings, levels, log, insideStop, &in.health)
+}
+
+// noteBranch ties the worker of a branch to that cluster.
+func (in *inside) noteBranch(n *node.Node) {
+	if r := n.Images().Load().ClusterRestore(); in != nil && r != nil && r.Branch {
+		in.branch = n.ClusterID()
+	}
+}
+
+// checkBranch keeps the worker of a branch from joining the original's workers, which a shared settings file can name.
+func (in *inside) checkBranch(ctx context.Context, client *shell.App) error {
+	servers := in.settings["bootstrap.servers"]
+	if in.branch == "" || servers == "" {
+		return nil
+	}
+	reached, err := shell.WithClient(client, ctx, func(ctx context.Context, c *admin.Client) (admin.Cluster, error) {
+		return c.DescribeCluster(ctx)
+	})
+	if err != nil || reached.Info.ClusterID == in.branch {
+		return err
+	}
+	return problem.Usage("remove connect.bootstrap.servers, or name the brokers of the branch",
+		"this cluster is a branch, and connect.bootstrap.servers=%s leads to another cluster", servers)
 }
 
 // insideAdvice says what to do about a worker that does not run by the settings of a broker, where a command would name its flags.

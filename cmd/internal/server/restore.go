@@ -163,6 +163,9 @@ func (r *restoring) plan(
 	if err := backupcmd.CheckSpace(settings, p, allowLow); err != nil {
 		return p, err
 	}
+	if err := backupcmd.CheckAddresses(ctx, settings, p, r.Requested.Branch && req.ID != ""); err != nil {
+		return p, err
+	}
 	if r.sharesBackup(settings) && p.Restore.ID == "" { // a start logs it
 		p.Warnings = append(p.Warnings, sharedBackup)
 	}

@@ -188,6 +188,7 @@ func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
 			err = b.restoring.started(ctx, n, b)
 		}
 		if err == nil {
+			b.worker.noteBranch(n)
 			b.worker.start(n.KafkaAddresses())
 		}
 		return err

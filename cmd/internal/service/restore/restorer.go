@@ -220,6 +220,9 @@ func (j *job) step(done func(error)) {
 
 func (j *job) createTopics(done func(error)) {
 	c := j.source.command(j.Restore, j.Secret)
+	if j.Branch {
+		c.Restore.TablePlaces = j.source.Settings.TablePlaces
+	}
 	if j.Branch && sharesTables(j.source.static) {
 		pauseTables(c)
 	}

@@ -28,6 +28,8 @@ type Settings struct {
 	NodeSettings int  `json:"node_settings"`
 	// Transactions says that the cluster had used transactions. Only a partial point has it.
 	Transactions bool `json:"transactions,omitempty"`
+	// TablePlaces is what the function of that name returns for the brokers.
+	TablePlaces []string `json:"table_places,omitempty"`
 }
 
 // Topic is one in Settings.
@@ -68,7 +70,7 @@ func enforcesACLs(v config.Values) bool {
 // EncodeSettings returns those of an image, on a broker with some settings.
 func EncodeSettings(img *image.Image, v config.Values, omitted backup.Omissions) ([]byte, error) {
 	s := Settings{Format: settingsFormat, Defaults: settingsOf(controller.RestoreDefaults(v)),
-		Authorizer: enforcesACLs(v)}
+		Authorizer: enforcesACLs(v), TablePlaces: TablePlaces(v.Static)}
 	if len(omitted.Lacking) > 0 {
 		s.Format = partialFormat
 		_, s.Transactions = img.Topic(protocol.TransactionsTopic)

@@ -6,9 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect/iceberg"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 )
 
 // metadataPatience is how long this node's metadata may be behind that of a table's last writer.
@@ -36,4 +39,19 @@ func (o owner) Follows(ctx context.Context, stamp string) bool {
 		sleep.For(ctx, metadataPatience)
 	}
 	return o.image().Includes(p)
+}
+
+// checkBranch keeps a branch from taking a name that its original may need later. A table that does not exist yet has
+// no stamp to protect it.
+func (r *runner) checkBranch() error {
+	origin := r.source.node.Images().Load().ClusterRestore()
+	renamed := r.settings[config.IcebergTable] != config.IcebergTableName(r.topic, nil)
+	if renamed || !restore.SharesTablePlace(origin, r.service.settings.Values().Static) {
+		return nil
+	}
+	return &iceberg.StopError{
+		Problem: "this cluster is a branch, and has the location or the catalog of its original's tables",
+		Advice: fmt.Sprintf("give the brokers their own %s, or the topic a new %s",
+			config.IcebergNamespace, config.IcebergTable),
+	}
 }

@@ -119,6 +119,9 @@ func (r *runner) session(ctx context.Context) (err error) {
 	if err := r.service.checkStore(); err != nil {
 		return err
 	}
+	if err := r.checkBranch(); err != nil {
+		return err
+	}
 	s := &session{runner: r, sink: lake.NewSink()}
 	defer s.sink.Stop()
 	if err := s.sink.Start(ctx, connect.SinkTask{Config: r.settings, Log: r.log, Topics: &r.source}); err != nil {
