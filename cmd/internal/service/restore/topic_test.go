@@ -115,3 +115,18 @@ func TestARestoredClusterNamesTheSeriesWithItsEarlierTopics(t *testing.T) {
 		t.Errorf("the refusal is %v", fault)
 	}
 }
+
+func TestObjectsThatAreReadInStepsHaveEveryRecord(t *testing.T) {
+	w := start(t, troupetest.Set("backup.interval.ms", "1000"), troupetest.Set("remote.storage.object.bytes", "2000000"))
+	w.create("t", 1, "compression.type=uncompressed", "segment.bytes=3000000")
+	values := numbers(0, 60)
+	for i := range values {
+		values[i] += strings.Repeat("x", 100_000)
+		w.produce("t", values[i])
+	}
+	w.awaitPoint()
+	w.mustRestoreTopic(backup.TopicRequest{Topic: "t", As: "u"})
+	if got := w.read("u", 0); !slices.Equal(got, values) {
+		t.Errorf("the copy has %d records, which differ from the %d of the original", len(got), len(values))
+	}
+}

@@ -28,6 +28,7 @@ type object struct {
 	parts  []part
 	bytes  int64
 	shared bool
+	pace   int64 // of its round, in bytes per second
 }
 
 // upload stores the pieces of a plan and adds them to their drafts. Its error is one of the store.
@@ -114,7 +115,7 @@ func (a *agent) put(o *object, now int64, done func(error)) {
 	bucket.Each(len(o.parts), 1, func(i int, next func(error)) {
 		p := o.parts[i]
 		l := p.of.log
-		a.read(p, data[len(data):], func(c tiering.Chunk) {
+		a.read(p, o.pace, data[len(data):], func(c tiering.Chunk) {
 			var reads func(record.Batch) []points.Read
 			if l.Topic == protocol.OffsetsTopic && p.of.marked != nil {
 				reads = a.config.Reads
@@ -169,7 +170,12 @@ func (a *agent) create(key string, data []byte, then func(error)) {
 }
 
 // read appends the batches of a piece to memory, and passes them to use outside the actor.
-func (a *agent) read(p part, memory []byte, use func(tiering.Chunk), then func(error)) {
+func (a *agent) read(p part, pace int64, memory []byte, use func(tiering.Chunk), then func(error)) {
+	if p.source == nil && p.bytes > int64(stepBytes(pace)) {
+		c := &tiering.Chunk{Base: p.base, End: p.end, Batches: memory}
+		a.readInSteps(p.of.view.Log, c, p.base, pace, use, then)
+		return
+	}
 	if p.source == nil {
 		a.root.Offload(func() error {
 			c, _, err := uploader.ReadBatches(p.of.view.Log, p.base, p.end, memory)

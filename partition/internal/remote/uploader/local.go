@@ -85,29 +85,34 @@ func ReadBatches(
 	log *storage.View, base, end int64, memory []byte,
 ) (c tiering.Chunk, last tiering.LastBatch, err error) {
 	c, last = tiering.Chunk{Base: base, End: end, Batches: memory}, tiering.LastBatch{Epoch: format.NoEpoch}
-	for from := base; from < end; {
-		span, err := log.Locate(from, end, tiering.ObjectBytesMax)
-		if err != nil {
-			return c, last, err
-		}
-		if span.Len == 0 {
-			break
-		}
-		at := len(c.Batches)
-		c.Batches = slices.Grow(c.Batches, span.Len+tiering.FooterSize)
-		read, err := log.Copy(span, c.Batches[at:at+span.Len])
-		span.Release()
-		if err != nil {
-			return c, last, err
-		}
-		c.Batches = c.Batches[:at+len(read)]
-		for _, b := range (tiering.Chunk{Batches: read}).Each {
-			if from = b.NextOffset(); from == end {
-				last = tiering.LastBatchOf(b)
-			}
+	for from := base; from < end && err == nil; {
+		from, err = ReadMore(log, &c, from, tiering.ObjectBytesMax)
+	}
+	for _, b := range (tiering.Chunk{Batches: c.Batches[len(memory):]}).Each {
+		if b.NextOffset() == end {
+			last = tiering.LastBatchOf(b)
 		}
 	}
-	return c, last, nil
+	return c, last, err
+}
+
+// ReadMore appends a chunk's batches from an offset on, up to about maxBytes, and checks their CRCs. It returns the
+// offset at which to continue, which is at least c.End if the chunk is complete.
+func ReadMore(log *storage.View, c *tiering.Chunk, from int64, maxBytes int) (next int64, err error) {
+	span, err := log.Locate(from, c.End, maxBytes)
+	if err != nil || span.Len == 0 {
+		return c.End, err
+	}
+	defer span.Release()
+	at := len(c.Batches)
+	c.Batches = slices.Grow(c.Batches, span.Len+tiering.FooterSize)
+	read, err := log.Copy(span, c.Batches[at:at+span.Len])
+	c.Batches = c.Batches[:at+len(read)]
+	next = from
+	for _, b := range (tiering.Chunk{Batches: read}).Each {
+		next = b.NextOffset()
+	}
+	return next, err
 }
 
 // confirmation compares a leader's log with the head that its replica has seen.
