@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/backup"
@@ -117,13 +118,14 @@ func TestARestoredClusterNamesTheSeriesWithItsEarlierTopics(t *testing.T) {
 }
 
 func TestObjectsThatAreReadInStepsHaveEveryRecord(t *testing.T) {
-	w := start(t, troupetest.Set("backup.interval.ms", "1000"), troupetest.Set("remote.storage.object.bytes", "2000000"))
-	w.create("t", 1, "compression.type=uncompressed", "segment.bytes=3000000")
-	values := numbers(0, 60)
+	w := start(t, troupetest.Set("remote.storage.object.bytes", "1000000"))
+	w.create("t", 1, "segment.bytes=1500000")
+	w.client = w.dial(kgo.ProducerBatchMaxBytes(150_000))
+	values := numbers(0, 30)
 	for i := range values {
 		values[i] += strings.Repeat("x", 100_000)
-		w.produce("t", values[i])
 	}
+	w.produce("t", values...)
 	w.awaitPoint()
 	w.mustRestoreTopic(backup.TopicRequest{Topic: "t", As: "u"})
 	if got := w.read("u", 0); !slices.Equal(got, values) {

@@ -17,7 +17,7 @@ const (
 )
 
 // Reading a whole object at once also delays the log's writes, at the disk and at the CPU. So it is read in steps, with
-// pauses that make up to readOverlap objects share the round's rate. Steps grow with the rate, because timers are coarse.
+// pauses that make up to readOverlap objects share the round's rate. Steps grow with the rate: timers are coarse.
 const (
 	stepBytesMin = 256 << 10
 	stepsMax     = 1000 // per second
