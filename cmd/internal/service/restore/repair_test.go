@@ -66,7 +66,8 @@ func TestABackupFillsTheGapOfARepairedLogFromTieredStorage(t *testing.T) {
 func TestACompactedLogIsBackedUpLocallyIfTheTierHasLostIt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	w := launch(t, troupetest.Set("log.dirs", dir))
+	// With this interval, a session can end before it has used up its retries.
+	w := launch(t, troupetest.Set("log.dirs", dir), troupetest.Set("backup.interval.ms", "10"))
 	w.create("t", 1, "remote.storage.enable=true", "cleanup.policy=compact")
 	w.produce("t", keyed(0, 100)...)
 	w.awaitTiered(100)

@@ -35,6 +35,8 @@ type draft struct {
 	tierDamaged bool
 	// unreadable says that its last round could not read some records.
 	unreadable bool
+	// retries counts the reads that have failed since the last stored piece, across sessions.
+	retries int
 
 	// synced is points.Log.Synced. pass is set if the log was started empty on this replica.
 	synced int64

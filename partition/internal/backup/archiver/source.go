@@ -45,6 +45,14 @@ func (w *work) rereadFromTier(p *piece) bool {
 
 func (w *work) expectsGaps() bool { return w.view.Config.Compact || w.view.Config.Mirrored }
 
+// noteRetry gives up on the tier even if every session ends before its last retry, as with a slow store.
+func (w *work) noteRetry() {
+	w.retries++
+	if w.retries > retriesMax {
+		w.noteFailure()
+	}
+}
+
 // noteFailure lets a log whose gaps are normal continue locally, if the tier has lost its copy.
 func (w *work) noteFailure() {
 	if w.expectsGaps() && w.log != nil && w.gapEnd > 0 && w.log.End >= w.view.LocalStartOffset() &&

@@ -205,6 +205,7 @@ func (a *agent) apply(p *plan, w *work) {
 			break
 		}
 		progress = true
+		w.retries = 0
 		if piece.summary.Gaps && w.mayMissTombstones(w.view, piece.compacted, now) {
 			w.restart(*w.log, w.view, w.log.Start, a.ticket(), now)
 			if m != nil {
@@ -239,6 +240,7 @@ func (a *agent) apply(p *plan, w *work) {
 	case m.retries < retriesMax && (uploader.Outdated(w.err) || errors.Is(w.err, fs.ErrNotExist) || progress):
 		m.retries++
 		p.more = true
+		w.noteRetry()
 	default:
 		m.err = w.err
 		w.noteFailure()
