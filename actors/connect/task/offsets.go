@@ -74,7 +74,7 @@ func (o *Offsets) Close() { o.client.Close() }
 func (o *Offsets) prepare(ctx context.Context, worker connect.Config) error {
 	adm, compact := kadm.NewClient(o.client), "compact"
 	partitions, replicas := worker.Int("offset.storage.partitions"), worker.Int("offset.storage.replication.factor")
-	err := statetopic.Create(ctx, adm, o.topic, int32(cmp.Or(partitions, 25)), int16(cmp.Or(replicas, 3)))
+	err := statetopic.Create(ctx, o.client, o.topic, int32(cmp.Or(partitions, 25)), int16(cmp.Or(replicas, 3)))
 	if errors.Is(err, kerr.InvalidReplicationFactor) {
 		return fmt.Errorf("%w; set offset.storage.replication.factor to the number of brokers, or less", err)
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/connect/internal/statetopic"
 	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
@@ -168,15 +169,12 @@ func (n *notes) readToEnd(ctx context.Context, topic string, silence time.Durati
 
 // listed asks again while brokers do not know a topic that was made a moment ago.
 func listed(ctx context.Context, topic string, ask func(context.Context, ...string) (kadm.ListedOffsets, error)) (kadm.ListedOffsets, error) {
-	for began := time.Now(); ; pause(ctx, quiet/30) {
-		offsets, err := ask(ctx, topic)
-		if err == nil {
-			err = offsets.Error()
-		}
-		if !errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > quiet || ctx.Err() != nil {
-			return offsets, err
-		}
-	}
+	var offsets kadm.ListedOffsets
+	err := statetopic.Retry(ctx, func() (err error) {
+		offsets, err = ask(ctx, topic)
+		return cmp.Or(err, offsets.Error())
+	})
+	return offsets, err
 }
 
 // until waits for something to be read. It gives up when nothing has come for silence, which is no error.

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,16 +36,16 @@ func prepare(ctx context.Context, c *Config) error {
 			settings[factor] = strconv.Itoa(min(replicas, len(brokers)))
 		}
 	}
-	if err := ensure(ctx, adm, settings["config.storage.topic"], true, 1, settings.Int("config.storage.replication.factor")); err != nil {
+	if err := ensure(ctx, client, settings["config.storage.topic"], true, 1, settings.Int("config.storage.replication.factor")); err != nil {
 		return err
 	}
-	return ensure(ctx, adm, settings["status.storage.topic"], false, settings.Int("status.storage.partitions"), settings.Int("status.storage.replication.factor"))
+	return ensure(ctx, client, settings["status.storage.topic"], false, settings.Int("status.storage.partitions"), settings.Int("status.storage.replication.factor"))
 }
 
 // ensure makes a compacted topic, or looks at the one that is there. What has to stay ordered is in one partition.
-func ensure(ctx context.Context, adm *kadm.Client, topic string, ordered bool, partitions, factor int64) error {
+func ensure(ctx context.Context, client *kgo.Client, topic string, ordered bool, partitions, factor int64) error {
 	policy := "compact"
-	err := statetopic.Create(ctx, adm, topic, int32(partitions), int16(factor))
+	err := statetopic.Create(ctx, client, topic, int32(partitions), int16(factor))
 	if err == nil {
 		return nil
 	}
@@ -53,9 +54,16 @@ func ensure(ctx context.Context, adm *kadm.Client, topic string, ordered bool, p
 	if !denied && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return notMade
 	}
-	found, err := adm.ListTopics(ctx, topic)
-	if err == nil {
-		err = found.Error()
+	adm := kadm.NewClient(client)
+	var found kadm.TopicDetails
+	describe := func() (err error) {
+		found, err = adm.ListTopics(ctx, topic)
+		return cmp.Or(err, found.Error())
+	}
+	if denied {
+		err = describe()
+	} else {
+		err = statetopic.Retry(ctx, describe)
 	}
 	if err != nil && denied {
 		return notMade
