@@ -89,6 +89,7 @@ func (m *Machine) visit(now time.Duration, c *chain) {
 		m.isolate(j)
 	case h.acknowledged:
 		m.finish(j, protocol.AckAccept)
+	case h.writingLetter: // begun under an earlier lease
 	case now < h.retryAt:
 		m.sleep(c, h.retryAt)
 	case h.exhausted:

@@ -74,7 +74,9 @@ type history struct {
 	failedAlone  bool // in its latest delivery, and through its own fault
 	exhausted    bool // it is to be dead-lettered
 	letterTries  int
-	acknowledged bool // by a slow handler, after the lease had ended
+	acknowledged bool // by a slow handler or by its dead letter, after the lease had ended
+
+	writingLetter bool
 }
 
 func checksum(r *protocol.Record) uint32 {

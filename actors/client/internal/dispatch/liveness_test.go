@@ -73,6 +73,29 @@ func TestADeadLetterIsCommittedBeforeTheNextTransactionCanAbort(t *testing.T) {
 	}
 }
 
+func TestARewindDoesNotRepeatTheDeadLetterThatIsBeingWritten(t *testing.T) {
+	for result, repeats := range map[error]int{nil: 0, errTest: 1} {
+		m := routerWithTwoRecords()
+		m.Lost(0, only[*Delivery](m.Poll(0, nil))[0], Outcome{Blame: Failed, Cause: errTest})
+		letter := only[DeadLetter](m.Poll(0, nil))[0]
+		m.Close(1, true)
+		lease := protocol.Lease{Number: 2}
+		m.Assign(lease, 0)
+		m.Add(&protocol.Delivered{Lease: lease, Records: []protocol.Record{{Offset: 0}}, Next: 1})
+		if early := only[DeadLetter](m.Poll(0, nil)); len(early) > 0 {
+			t.Fatalf("a second write began beside the first: %+v", early)
+		}
+		m.DeadLettered(0, letter, result)
+		effects := m.Poll(0, nil)
+		if letters := only[DeadLetter](effects); len(letters) != repeats || len(only[*Delivery](effects)) > 0 {
+			t.Errorf("the result %v is followed by %+v", result, effects)
+		}
+		if result == nil && only[Progress](effects)[0].Next != 1 {
+			t.Errorf("the record is not finished: %+v", effects)
+		}
+	}
+}
+
 func TestAHungHandlerReleasesQueueRecordsWhenTheirDelaysEnd(t *testing.T) {
 	m := New(Config{
 		BatchRecords: 1, Credit: 10, AckTimeout: time.Minute,
