@@ -11,12 +11,17 @@ import (
 // PageMax is the number of keys in one request, for listing and for deleting. Source: the limits of Amazon S3.
 const PageMax = 1000
 
+// pageMin avoids MinIO's shortcut for max-keys=1: if the prefix is itself a key, such as a folder marker, the listing
+// has only that key and claims to be complete.
+const pageMin = 2
+
 // Walk calls visit for the objects whose keys begin with prefix and follow after, in the server's order, until it
 // returns false. It requests page keys at a time, and resumes at the last key after a transient failure.
 func (c *Client) Walk(ctx context.Context, prefix, after string, page int, visit func(minio.ObjectInfo) bool) error {
 	op := Operation{Name: "ListObjectsV2", Action: "s3:ListBucket", Key: prefix}
+	page = max(pageMin, min(page, PageMax))
 	options := minio.ListObjectsOptions{
-		Prefix: prefix, StartAfter: after, Recursive: true, MaxKeys: min(page, PageMax), FetchOwner: new(false),
+		Prefix: prefix, StartAfter: after, Recursive: true, MaxKeys: page, FetchOwner: new(false),
 	}
 	for {
 		began := options.StartAfter
