@@ -29,8 +29,8 @@ type demoRun struct {
 		State        string
 	}
 	Application struct {
-		PID, Restarts, Sent, Counted, Lost, Repeated int
-		State, Failure                               string
+		PID, Restarts, Sent, Counted, Complete, Lost, Repeated int
+		State, Failure                                         string
 	}
 	Verifier  struct{ Acknowledged, Pending, Lost int }
 	SourcePID int `json:"source_pid"`
@@ -82,7 +82,7 @@ func (d *demoRun) await(what string, done func() bool) {
 		if d.cmd.ProcessState == nil {
 			d.request("GET", "", http.StatusOK, nil)
 		}
-		return testkit.Expect(done(), "no %s: %+v %+v %+v", what, d.Nodes, d.Verifier, d.Application)
+		return testkit.Expect(done(), "no %s: %+v %+v %+v", what, d.Application, d.Verifier, d.Nodes)
 	})
 }
 
@@ -95,13 +95,15 @@ func (d *demoRun) awaitVerified() {
 	}
 }
 
-// awaitCounted waits until the actors have caught up, after a number of restarts.
+// awaitCounted waits until every actor has counted the trips sent so far, after a number of restarts. Trips keep
+// coming, so Counted equals Sent only on a machine that commits them faster than that.
 func (d *demoRun) awaitCounted(restarts int) {
 	d.t.Helper()
 	a, before := &d.Application, d.Application.Sent
 	d.await("new totals", func() bool { return a.Restarts == restarts && a.State == "running" && a.Counted > before })
-	d.await("count of all trips", func() bool { return a.Counted == a.Sent })
-	if a.Lost != 0 || a.Repeated != 0 {
+	sent := a.Sent
+	d.await("count of all trips", func() bool { return a.Complete >= sent })
+	if a.Lost != 0 || a.Repeated != 0 || a.Counted < sent || a.Counted > a.Sent {
 		d.t.Fatalf("lost or repeated updates: %+v", a)
 	}
 }

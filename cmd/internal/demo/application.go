@@ -36,6 +36,7 @@ type applicationStatus struct {
 	Restarts int    `json:"restarts"`
 	Sent     int    `json:"sent"`
 	Counted  int    `json:"counted"`
+	Complete int    `json:"complete"` // so many of the first trips have all had their update
 	Lost     int    `json:"lost"`
 	Repeated int    `json:"repeated"`
 }
@@ -46,6 +47,7 @@ func (a *application) status() applicationStatus {
 	s := a.current
 	s.State = cmp.Or(s.State, starting)
 	s.Counted, s.Lost, s.Repeated = a.counters.Sum, a.counters.Lost, a.counters.Repeated
+	s.Complete = trucks * a.counters.Rounds(trucks)
 	return s
 }
 

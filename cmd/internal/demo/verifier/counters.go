@@ -1,5 +1,7 @@
 package verifier
 
+import "math"
+
 // Update is the Total of a counter after the message with a Number. Both should rise by one with each update.
 type Update struct{ Number, Total int }
 
@@ -28,4 +30,16 @@ func (c *Counters) Read(key string, u Update) {
 	default:
 		c.Lost += sent - min(counted, 1)
 	}
+}
+
+// Rounds returns the highest Number that all of so many keys have reached.
+func (c *Counters) Rounds(keys int) int {
+	if len(c.latest) < keys {
+		return 0
+	}
+	rounds := math.MaxInt
+	for _, u := range c.latest {
+		rounds = min(rounds, u.Number)
+	}
+	return rounds
 }

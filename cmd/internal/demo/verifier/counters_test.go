@@ -35,3 +35,16 @@ func TestOneOldMessageIsOneRepeatAndNoLoss(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestRoundsWaitForTheSlowestKey(t *testing.T) {
+	var got Counters
+	got.Read("fast", Update{1, 1})
+	got.Read("fast", Update{2, 2})
+	if n := got.Rounds(2); n != 0 {
+		t.Errorf("%d rounds without the second key", n)
+	}
+	got.Read("slow", Update{1, 1})
+	if n := got.Rounds(2); n != 1 {
+		t.Errorf("%d rounds, want 1", n)
+	}
+}
