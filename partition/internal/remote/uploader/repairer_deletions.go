@@ -30,6 +30,7 @@ func (r *repairer) repeatDeletions(claimed []*tiering.Head, then func()) {
 			return
 		}
 		var commit tiering.Commit
+		var moves [][]any // for the log
 		for _, h := range due {
 			start := r.startInBackup(h, meta.Includes)
 			if start == h.Start {
@@ -38,8 +39,15 @@ func (r *repairer) repeatDeletions(claimed []*tiering.Head, then func()) {
 			}
 			expire := tiering.Expire{Start: start}
 			commit.Edits = append(commit.Edits, tiering.Edit{Partition: h.Partition, By: h.Leadership, Change: expire})
+			moves = append(moves, []any{"topic", h.Topic, "partition", h.Partition.Partition, "from", h.Start, "to", start})
 		}
-		r.commit(commit, func(bool, error) { then() })
+		r.commit(commit, func(applied bool, _ error) {
+			for i := 0; applied && i < len(moves); i++ {
+				r.ctx.Logger().Warn("advanced the log start offset to that in the backup: the tiered store had "+
+					"records that were already deleted", moves[i]...)
+			}
+			then()
+		})
 	})
 }
 
