@@ -39,7 +39,8 @@ func (r *repairer) repeatDeletions(claimed []*tiering.Head, then func()) {
 			}
 			expire := tiering.Expire{Start: start}
 			commit.Edits = append(commit.Edits, tiering.Edit{Partition: h.Partition, By: h.Leadership, Change: expire})
-			moves = append(moves, []any{"topic", h.Topic, "partition", h.Partition.Partition, "from", h.Start, "to", start})
+			moves = append(moves,
+				[]any{"topic", h.Topic, "partition", h.Partition.Partition, "from", h.Start, "to", start})
 		}
 		r.commit(commit, func(applied bool, _ error) {
 			for i := 0; applied && i < len(moves); i++ {
