@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,7 @@ func tieringMoveStatus(a *shell.App) *cobra.Command {
 }
 
 func whyNotMoved(r admin.TieringReport) error {
+	blocked := slices.IndexFunc(r.Problems, func(p admin.TieringProblem) bool { return p.Kind == "move_blocked" })
 	switch {
 	case r.Move == nil && r.Incomplete() != nil:
 		return r.Incomplete()
@@ -55,6 +57,8 @@ func whyNotMoved(r admin.TieringReport) error {
 			What: "the store is not being moved", Next: "set remote.storage.previous.url on every node",
 			Kind: problem.NotFound,
 		}
+	case !r.Move.Done() && blocked >= 0:
+		return &problem.Error{What: "the move is blocked", Why: r.Problems[blocked].Reason, Kind: problem.Unhealthy}
 	case !r.Move.Done():
 		return &problem.Error{What: "the previous store is still needed", Why: r.Move.String(), Kind: problem.Unhealthy}
 	case len(r.Problems) > 0:
