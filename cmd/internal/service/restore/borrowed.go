@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -25,7 +26,10 @@ func (j *job) checkBackup(done func(error)) {
 		}
 		j.checkAt = j.ctx.Mono() + checkIntervals*j.Settings.Duration("remote.log.manager.task.interval.ms")
 		j.lost = nil
-		if err != nil {
+		if errors.Is(err, backup.ErrKey) {
+			j.lost = fmt.Errorf("this branch has not copied restore point %d, and needs its key for as long as it "+
+				"runs; add that to backup.encryption.key after a comma: %w", j.Point, err)
+		} else if err != nil {
 			j.lost = fmt.Errorf("the backup in %s no longer has all of restore point %d, which this branch has not "+
 				"copied; put the objects back, or create a new branch: %w", j.URL, j.Point, err)
 		}

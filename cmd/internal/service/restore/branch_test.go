@@ -83,4 +83,9 @@ func TestABranchWithoutACopyReportsALostBackup(t *testing.T) {
 	r.until("the loss is reported", func() bool { return strings.Contains(r.progress().Problem, "no longer has") })
 	w.must(os.Rename(backups+"-away", backups))
 	r.until("the report ends", func() bool { return r.progress().Problem == "" })
+
+	r.Stop(1)
+	r.Reconfigure("backup.encryption.key", strings.Repeat("k", len(key)))
+	r.Restart(1)
+	r.until("the key is asked for", func() bool { return strings.Contains(r.progress().Problem, "needs its key") })
 }
