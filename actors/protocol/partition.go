@@ -33,8 +33,8 @@ type Produce struct {
 	// Beside are all partitions that the same request writes to in the same transaction of version 2, this one among them: whoever adds
 	// this one adds them all, by one record instead of one for each. Shared between the messages of the request; nil for this one alone.
 	Beside []NamedPartition
-	// Behind says that the producer's batch with sequence 0 came before this one and had no success yet: a partition that does not know the
-	// producer never got it, and takes nothing else before it.
+	// Behind says that the producer's batch with sequence 0, or one that was refused, came before this one and had no
+	// success yet: a partition that does not know the producer never got it, and takes nothing else before it.
 	Behind bool
 	// Mirrored says that Batch has one or more whole batches of a log in another cluster, which follow what ends at After there (partition.AdmitMirrored). They keep
 	// their offsets. It comes from a connection to the leader itself, never by way of another node.

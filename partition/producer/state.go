@@ -116,6 +116,9 @@ func (s *State) NeedsReserve(id protocol.ProducerID) bool {
 	return len(s.entries) >= s.cfg.MaxProducers && s.entries[id] == nil
 }
 
+// Knows reports whether there is any state of a producer.
+func (s *State) Knows(id protocol.ProducerID) bool { return s.entries[id] != nil }
+
 // full reports whether the reserve is used up, too.
 func (s *State) full() bool { return len(s.entries) >= s.cfg.MaxProducers+s.cfg.Reserve }
 

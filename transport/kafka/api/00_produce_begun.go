@@ -40,7 +40,11 @@ func (p *produce) noteFirst() {
 		for j := t.first; j < t.past; j++ {
 			part := &p.parts[j]
 			b := record.Batch(part.records)
-			if part.after != noAfter || part.answered && !part.code.Retriable() || len(b) < record.HeaderSize || b.Magic() != record.Magic2 || b.ProducerID() < 0 || b.BaseSequence() != 0 && len(c.begun) == 0 {
+			if part.after != noAfter || part.answered && !part.code.Retriable() || len(b) < record.HeaderSize ||
+				b.Magic() != record.Magic2 || b.ProducerID() < 0 {
+				continue
+			}
+			if b.BaseSequence() != 0 && len(c.begun) == 0 && !part.answered && !c.refusals.active(p.call.Arrived) {
 				continue
 			}
 			if topic == 0 {
@@ -58,6 +62,9 @@ func (p *produce) noteFirst() {
 				}
 				part.begun = &begun{key, epoch}
 				c.begun[key] = part.begun
+			}
+			if !b.IsTransactional() && c.refusals.note(p.call.Arrived, key, b, part.answered) {
+				part.behind = true
 			}
 		}
 	}

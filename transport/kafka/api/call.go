@@ -78,6 +78,7 @@ type Conn struct {
 	host     string     // of the client, as members of groups are shown; empty until it is needed
 	produces []*produce // free for reuse
 	begun    map[begunKey]*begun
+	refusals refusals
 	started  *int64 // the producer that sent a first batch last
 	fetches  fetchConn
 	sharers  map[sharer]shareSession // who may have a share session by this connection; nil: nobody
