@@ -49,6 +49,9 @@ func kafkaMember(jars string, id int, voters []string, addr, votes string, java 
 			"offsets.topic.replication.factor=" + factor, "transaction.state.log.replication.factor=" + factor, "transaction.state.log.min.isr=1",
 			"share.coordinator.state.topic.replication.factor=" + factor, "share.coordinator.state.topic.min.isr=1",
 		}
+		if id > 1 { // Kafka 3.9 loses its metadata.version if another candidate interrupts the first controller
+			lines = append(lines, "controller.quorum.election.timeout.ms=5000")
+		}
 		for _, kv := range Properties(settings) {
 			if !strings.HasPrefix(kv, "log.durability=") {
 				lines = append(lines, kv)
