@@ -86,6 +86,7 @@ func (e *entry) checkSequence(h Header) Verdict {
 		return Verdict{}
 	case h.Epoch != e.epoch:
 		return refuse(protocol.OutOfOrderSequence, "producer %d started epoch %d with sequence %d, expected 0", h.ProducerID, h.Epoch, h.BaseSequence)
+	case e.missed(h):
 	case e.count == WindowBatches && e.batches[0].lastSequence != record.NoSequence && before(h.LastSequence, e.batches[0].baseSequence()):
 		return refuse(protocol.DuplicateSequence, "sequences %d to %d of producer %d were appended before the last %d batches", h.BaseSequence, h.LastSequence, h.ProducerID, e.count)
 	}

@@ -14,7 +14,7 @@
 //	epoch older                    INVALID_PRODUCER_EPOCH
 //	epoch newer                    the sequence must be 0, else OUT_OF_ORDER_SEQUENCE_NUMBER
 //	sequence follows               appended; 0 follows 2^31-1
-//	entirely before five others    DUPLICATE_SEQUENCE_NUMBER
+//	entirely before five others    DUPLICATE_SEQUENCE_NUMBER, unless it precedes the first batch that the log has seen
 //	anything else                  OUT_OF_ORDER_SEQUENCE_NUMBER
 //	not transactional, but its producer has a transaction open here   INVALID_TXN_STATE
 //

@@ -83,6 +83,8 @@ type entry struct {
 	guard            uint64
 
 	digests [WindowBatches]uint32 // of batches; 0 if unknown. See moved.go
+
+	firstSequence int32 // of the first batch of this epoch in the log; 0 if unknown. See late.go
 }
 
 // batch is what is remembered of one.
@@ -148,6 +150,9 @@ func (s *State) Apply(h Header, base, last, ts int64) {
 	e := s.touch(h.ProducerID)
 	e.enter(h.Epoch)
 	e.timestamp = ts
+	if e.count == 0 {
+		e.firstSequence = h.BaseSequence
+	}
 	e.remember(batch{h.LastSequence, int32(last - base), last, ts})
 	e.digests[e.count-1] = 0
 	e.restored = false

@@ -91,13 +91,18 @@ func TestRulesForOneBatch(t *testing.T) {
 		"newer epoch forgets the window":   {{5, 0, 1, 0, 0}, {6, 0, 1, 0, 0}, {6, 0, 1, 0, 2}},
 		"wrap between batches":             {{0, last - 1, 2, 0, 0}, {0, 0, 1, 0, 0}, {0, 1, 1, 0, 0}},
 		"wrap within a batch":              {{0, last - 1, 4, 0, 0}, {0, 2, 1, 0, 0}, {0, last - 1, 4, 0, 1}},
-		"wrap and the window":              {{0, last, 1, 0, 0}, {0, 0, 1, 0, 0}, {0, 1, 1, 0, 0}, {0, 2, 1, 0, 0}, {0, 3, 1, 0, 0}, {0, 4, 1, 0, 0}, {0, last, 1, protocol.DuplicateSequence, 0}, {0, last - 9, 3, protocol.DuplicateSequence, 0}},
+		"wrap and the window":              {{0, last, 1, 0, 0}, {0, 0, 1, 0, 0}, {0, 1, 1, 0, 0}, {0, 2, 1, 0, 0}, {0, 3, 1, 0, 0}, {0, 4, 1, 0, 0}, {0, last, 1, protocol.DuplicateSequence, 0}, {0, last - 9, 3, protocol.OutOfOrderSequence, 0}},
 		"wrap too far":                     {{0, last, 1, 0, 0}, {0, 1, 1, protocol.OutOfOrderSequence, 0}},
 		"far ahead is a gap, not the past": {{0, 0, 1, 0, 0}, {0, 1<<30 - 1, 1, protocol.OutOfOrderSequence, 0}},
 		"nobody":                           {{0, 0, 1, 0, 0}, {0, 1, 1, 0, 0}},
 		"the largest batch at the wrap":    {{0, last, 1000, 0, 0}, {0, 999, 1, 0, 0}},
 		"refusals change nothing":          {{1, 0, 1, 0, 0}, {1, 5, 1, protocol.OutOfOrderSequence, 0}, {3, 5, 1, protocol.OutOfOrderSequence, 0}, {0, 1, 1, protocol.InvalidProducerEpoch, 0}, {1, 1, 1, 0, 0}},
 		"duplicates change nothing":        {{1, 0, 1, 0, 0}, {1, 0, 1, 0, 1}, {1, 0, 1, 0, 1}, {1, 1, 1, 0, 0}, {1, 0, 1, 0, 1}},
+
+		"overtaken by six others": {
+			{0, 1, 1, 0, 0}, {0, 2, 1, 0, 0}, {0, 3, 1, 0, 0}, {0, 4, 1, 0, 0}, {0, 5, 1, 0, 0}, {0, 6, 1, 0, 0},
+			{0, 0, 1, protocol.OutOfOrderSequence, 0}, {0, 1, 1, protocol.DuplicateSequence, 0},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLog()

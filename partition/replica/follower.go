@@ -48,6 +48,7 @@ func (m *Machine) Follow(f Follower, config *protocol.LogConfig, log Log, out *O
 	m.stopLeading(fault, out)
 	m.awaits.WakeAll(out.wake)
 	m.role, m.fault, m.follower = Following, fault, f
+	m.takeover.pending = m.takeover.pending || f.Leader != protocol.NoNode
 }
 
 // stopLeading refuses whatever waits for the leader that this replica was.

@@ -62,6 +62,7 @@ type Machine struct {
 	contested       bool // as shown
 	doubted         bool // one of awaits waits for protocol.UntilCertain
 
+	takeover  takeover
 	sealing   sealing
 	awaits    Awaits
 	questions verification.Questions[*protocol.Produce]
@@ -198,6 +199,7 @@ func (m *Machine) Show() Bounds {
 
 // Settle answers whoever got what he waited for by what was shown, or whose time is over. It is also due when Deadline has passed.
 func (m *Machine) Settle(now Now, out *Out) {
+	m.noteTakeover(now.Mono)
 	if m.leader != nil {
 		m.leader.handover.expire(now)
 		m.leader.leaseExpired = now.LeaseExpired

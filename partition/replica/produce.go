@@ -33,17 +33,8 @@ func (m *Machine) produce(now Now, p *protocol.Produce, out *Out) {
 		return
 	}
 	if h := m.producers.Identify(b); !m.hold(now, p, h, out) {
-		m.take(now, p, b, h, m.checkSequence(h, p.Behind), out)
+		m.take(now, p, b, h, m.checkSequence(now, h, p.Behind), out)
 	}
-}
-
-// checkSequence also refuses a sequence that has wrapped to 0 behind a refused batch, which looks like a first one.
-func (m *Machine) checkSequence(h producer.Identified, behind bool) producer.Verdict {
-	if behind && h.BaseSequence == 0 && !m.producers.Knows(h.ProducerID) {
-		fault := protocol.Fault{Code: protocol.OutOfOrderSequence, Reason: "an earlier batch must be retried first"}
-		return producer.Verdict{Fault: fault}
-	}
-	return m.producers.CheckIdentified(h, behind)
 }
 
 // admit tells whether the batch may be appended at all, apart from what its producer's state says.
