@@ -126,6 +126,7 @@ func (k *keeper) advance(upTo int64, failure error) error {
 			expiry := removal.Expiry{Before: s.before, HighWatermark: k.handle.View().HighWatermark}
 			invariant.Check(removal.Decide(expiry) == removal.Delete, "%v: log start offset %d, high watermark %d",
 				k.handle.Partition, expiry.Before, expiry.HighWatermark)
+			k.noteStartMove(s.before, failure == nil)
 			if err := k.log.AdvanceStart(s.before); err != nil {
 				return err
 			}
