@@ -25,6 +25,8 @@ type monitor struct {
 	sought    map[int32]int64 // the offset of the last seek in the present lease
 	seeking   []int32         // the partitions of unconfirmed seeks, whose records are void
 	notBefore map[*record]time.Duration
+	// lateLetters were written after the lease of their last delivery. They finish the record in the next one.
+	lateLetters map[*record]bool
 }
 
 // received is a record under one lease or acquisition.
@@ -58,7 +60,7 @@ func (a *attempt) overdue(now time.Duration) bool {
 func newMonitor(w *Workload) *monitor {
 	return &monitor{
 		Workload: w, ended: map[uint64]bool{}, paused: map[int32]bool{}, separate: map[int32]bool{},
-		sought: map[int32]int64{}, notBefore: map[*record]time.Duration{},
+		sought: map[int32]int64{}, notBefore: map[*record]time.Duration{}, lateLetters: map[*record]bool{},
 	}
 }
 
@@ -93,7 +95,8 @@ func (m *monitor) add(lease uint64, partition int32, records []protocol.Record, 
 		r := m.records[partition][in.Offset]
 		r.acquisitions = max(r.acquisitions, acquisitions)
 		m.received = slices.DeleteFunc(m.received, func(old *received) bool { return old.record == r })
-		m.received = append(m.received, &received{record: r, lease: lease, chain: m.chainOf(r)})
+		m.received = append(m.received,
+			&received{record: r, lease: lease, chain: m.chainOf(r), givenUp: m.lateLetters[r]})
 	}
 }
 
@@ -145,6 +148,7 @@ func (m *monitor) delivered(d *client.Delivery) *attempt {
 			r = &received{record: m.records[d.Partition][in.Offset]}
 		}
 		m.checkOrder(a, r)
+		delete(m.lateLetters, r.record)
 		if !r.handled && !r.reported { // otherwise it may be a replay
 			m.checkBackoff(r.record, m.notBefore[r.record])
 		}
@@ -257,8 +261,13 @@ func (m *monitor) reported(f client.HandlerFailure) {
 	if !f.DeadLettered {
 		return
 	}
-	m.records[f.Partition][f.Record.Offset].reported = true
-	if r := m.find(f.Partition, f.Record.Offset); r != nil {
+	record := m.records[f.Partition][f.Record.Offset]
+	record.reported = true
+	r := m.find(f.Partition, f.Record.Offset)
+	if r != nil {
 		r.givenUp = true
+	}
+	if m.Kind != Queue && (r == nil || r.last == nil) {
+		m.lateLetters[record] = true
 	}
 }
