@@ -170,7 +170,7 @@ func TestEachMirroredTopicFailsAndIsPromotedAlone(t *testing.T) {
 		m.run("", "mirror pause --from "+m.new+" --to "+m.new+","+m.new, shell.ExitUsage, "not known as")
 		m.run("", "mirror promote --topics orders,nothing BOTH", shell.ExitNotFound)
 		for range 2 {
-			m.run("", "mirror promote --topics ord.* BOTH", 0, "no longer mirrors ord")
+			m.run("", "mirror promote --topics ord.* BOTH"+patient, 0, "no longer mirrors ord")
 		}
 		m.do("produce orders OLD", "produce bills OLD")
 		m.has("bills", 20)

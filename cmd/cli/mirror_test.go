@@ -36,6 +36,9 @@ func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
 	}
 }
 
+// patient has promote wait for a mirror that has only just started: "ready" comes before its tasks run.
+var patient = " --wait " + testkit.Timeout.String()
+
 // mirrored are two clusters, the flags that name them for a mirror, and how to run a command that ends so and says that.
 func mirrored(t *testing.T) (from, to liveNode, clusters string, run func(line string, exit int, says ...string)) {
 	from, _ = newLiveNode(t)
@@ -68,14 +71,14 @@ func TestAMirrorIsPromoted(t *testing.T) {
 		return stop
 	}
 	stop := mirror("", "ready")
-	run("mirror promote"+clusters, 0, "target no longer mirrors source, and lacks nothing")
+	run("mirror promote"+patient+clusters, 0, "target no longer mirrors source, and lacks nothing")
 	run("consume orders -g shop -e -b "+to.open, 0)
 	run("produce orders -b "+from.open, 0)
 	run("mirror promote --wait 0s"+clusters, shell.ExitUnhealthy, "and lacks this", "50", "--resume")
 	stop()
 	mirror("", "use --resume to restart it")()
 	stop = mirror(" --resume", "ready")
-	run("mirror promote"+clusters, 0, "lacks nothing")
+	run("mirror promote"+patient+clusters, 0, "lacks nothing")
 	stop()
 }
 
