@@ -115,6 +115,7 @@ func StartRemoteStorage(system *actors.System, c RemoteStorageConfig) (*RemoteSt
 	specs := append(r.writers.Specs(), r.cache.Spec(cacheName), catalog.New(catalogName, catalog.Config{
 		Handle: r.catalog, Bucket: r.bucket, Metadata: c.Metadata, Controller: c.Controller, Interval: c.Interval,
 		SnapshotEvery: c.Limits.SnapshotEvery, CleanStart: c.CleanStart, Own: r.writers.Own,
+		Previous: r.writers.Previous,
 		Published: func() {
 			system.Send(notifier, uploader.Wake{})
 			system.Send(uploads, uploader.Wake{})

@@ -121,6 +121,27 @@ func TestNodesCanReachOneStoreUnderSeveralNames(t *testing.T) {
 	w.awaitHealthy(1, 2, 3)
 }
 
+func TestAStoreMovesToAURLThatWasOnceAnotherNameForIt(t *testing.T) {
+	w, link := filled(t, troupetest.Nodes(3)), filepath.Join(t.TempDir(), "link")
+	w.must(os.Symlink(w.bucket, link))
+	w.useStores(link, "")
+	w.bounce(1)
+	testkit.Until(w, "the cluster knows both names", func() bool {
+		return len(w.Node(1).Images().Load().ActiveStore().Locations) == 2
+	})
+	w.Stop(1)
+	w.must(os.Remove(link))
+	w.must(os.Mkdir(link, 0o700))
+	w.useStores(link, w.bucket)
+	w.Restart(1)
+	w.awaitHealthy(1)
+	w.bounce(2, 3)
+	w.awaitMove(status.MoveDone)
+	w.must(os.RemoveAll(w.bucket))
+	w.awaitHealthy(1, 2, 3)
+	w.expect(0, 300)
+}
+
 func TestAStaleCopyIsRefusedAndAMoveCompletesIt(t *testing.T) {
 	w, target := filled(t), t.TempDir()
 	w.copyStore(target)

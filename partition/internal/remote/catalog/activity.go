@@ -17,7 +17,7 @@ const (
 	writingEntry          // encodes and creates the next entry
 	notingStore           // waits for the controller to change the metadata
 	claiming              // salvages the catalog, and records it in the metadata
-	moving                // writes a snapshot to a new store
+	moving                // writes a snapshot to a new store, or checks which of the two is active
 )
 
 // access is the state of the access check, which runs beside the activity.

@@ -81,6 +81,7 @@ func (a *actor) Receive(ctx *actors.Context, msg any) {
 		a.ctx = ctx
 		a.store = bucket.NewClient(ctx, a.Bucket)
 		a.target = bucket.NewClient(ctx, a.Own)
+		a.previous = bucket.NewClient(ctx, a.Previous)
 		ctx.After(startTick, tick{})
 	case tick:
 		if a.Metadata().Ready {
@@ -137,6 +138,8 @@ func (a *actor) EndTurn(ctx *actors.Context) {
 		a.claim(meta)
 	case a.readOutdated(meta):
 		a.read(nil, func(error) {})
+	case a.dropDue(meta):
+		a.dropTarget(meta)
 	case a.switchDue(meta):
 		a.switchStore(meta)
 	case writes && len(a.commits) > 0:

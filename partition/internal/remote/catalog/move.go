@@ -22,6 +22,7 @@ const pauseTicks = 10
 // switching is the actor's state of moving the catalog.
 type switching struct {
 	target       bucket.Client
+	previous     bucket.Client
 	targetAccess access
 	targetErr    error         // of the last check or attempt
 	moveAt       time.Duration // monotonic; the earliest next check or attempt
@@ -87,6 +88,33 @@ func (a *actor) endAttempt(meta Metadata, err error) {
 	}
 }
 
+// dropDue reports whether the metadata takes the two stores of a move for one, although the new one lacks the catalog.
+// That happens if its URL was once another name of the active store, or led to a copy that was kept up to date.
+func (a *actor) dropDue(meta Metadata) bool {
+	active, stores := meta.Active, meta.Stores
+	aliases := stores.Own != stores.Previous && active.IsAt(stores.Own) && active.IsAt(stores.Previous)
+	return aliases && a.mismatch != nil && len(active.Entries) > 0 && a.ctx.Mono() >= a.moveAt
+}
+
+// dropTarget has the cluster use the previous store until the move, if that has the last recorded entry.
+func (a *actor) dropTarget(meta Metadata) {
+	var entry *tiering.Entry
+	active := meta.Active
+	a.activity = moving
+	bucket.Steps(func(error) { // the mismatch stays reported
+		a.activity = idle
+		a.moveAt = a.ctx.Mono() + Tick(a.Interval)
+	}, func(done func(error)) {
+		download(a.previous, active.Sequence, &entry, done)
+	}, func(done func(error)) {
+		if entry.ID != active.Entries[len(active.Entries)-1] {
+			done(errConflict)
+			return
+		}
+		a.setActive(tiering.DropLocation(active, meta.Stores.Own), done)
+	})
+}
+
 func (a *actor) switchDue(meta Metadata) bool {
 	return meta.Leaving() && meta.Housekeeper && a.targetAccess == accessComplete && a.ctx.Mono() >= a.moveAt &&
 		a.mayLeave(meta) && meta.whyNotSwitch() == nil && len(tiering.Unprepared(meta.Stores, meta.Nodes())) == 0
@@ -114,7 +142,11 @@ func (a *actor) switchStore(meta Metadata) {
 	}, func(done func(error)) {
 		a.inspectTarget(&last, done)
 	}, func(done func(error)) {
-		next := tiering.Reserve(a.Metadata().Active, last, a.SnapshotEvery)
+		next, err := tiering.Reserve(a.Metadata().Active, meta.Stores, last, a.SnapshotEvery)
+		if err != nil {
+			done(errConflict)
+			return
+		}
 		sequence = next.Reserved
 		a.setActive(next, done)
 	}, func(done func(error)) {

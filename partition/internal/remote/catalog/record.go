@@ -124,7 +124,7 @@ func (a *actor) record(found *tiering.Catalog, attempt int, then func(*tiering.C
 	case !a.mayUseLocation(meta):
 		retry()
 	default:
-		next := tiering.AddLocation(found.Record(meta.Active), meta.location(), meta.Nodes())
+		next := tiering.Locate(found.Record(meta.Active), meta.location(), meta.Nodes())
 		a.setActive(next, func(err error) {
 			switch {
 			case err == nil:

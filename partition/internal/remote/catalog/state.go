@@ -145,10 +145,11 @@ type (
 // Config is what the actor needs of its node.
 type Config struct {
 	Handle *Handle
-	// Bucket is the active store. Own is that of remote.storage.url, also before a move to it.
-	Bucket, Own *bucket.Bucket
-	Metadata    func() Metadata
-	Controller  func() actors.PID
+	// Bucket is the active store. Own and Previous are the two stores of a move, whichever is active.
+	Bucket, Own, Previous *bucket.Bucket
+
+	Metadata   func() Metadata
+	Controller func() actors.PID
 	// Interval is the time between reads, and between the entries of an idle cluster.
 	Interval      time.Duration
 	SnapshotEvery int64

@@ -79,15 +79,24 @@ func Users(s protocol.ActiveStore, nodes []NodeStores) (users []protocol.NodeID)
 	return users
 }
 
-// AddLocation returns the active store with another location, and without those that no node names any more.
-func AddLocation(s protocol.ActiveStore, location string, nodes []NodeStores) protocol.ActiveStore {
-	if s.IsAt(location) {
-		return s
-	}
-	named := slices.DeleteFunc(slices.Clone(s.Locations), func(l string) bool {
-		return !slices.ContainsFunc(nodes, func(n NodeStores) bool { return !n.Known || n.Own == l || n.Previous == l })
+// Locate returns the active store after a node has found its last entry at a location. Locations that no node uses are
+// dropped, because they may later lead to another store.
+func Locate(s protocol.ActiveStore, location string, nodes []NodeStores) protocol.ActiveStore {
+	before := s
+	s.Locations = slices.DeleteFunc(slices.Clone(s.Locations), func(l string) bool {
+		uses := func(n NodeStores) bool { return !n.Known || before.UsedBy(n.StoreLocations) == l }
+		return l != location && !slices.ContainsFunc(nodes, uses)
 	})
-	s.Locations = append(named, location)
+	if !s.IsAt(location) {
+		s.Locations = append(s.Locations, location)
+	}
+	return s
+}
+
+// DropLocation returns the active store without one of several locations.
+func DropLocation(s protocol.ActiveStore, location string) protocol.ActiveStore {
+	s.Locations = slices.DeleteFunc(slices.Clone(s.Locations), func(l string) bool { return l == location })
+	invariant.Check(len(s.Locations) > 0, "dropping %s, the only location of the active store", location)
 	return s
 }
 
@@ -103,9 +112,15 @@ func Unprepared(stores protocol.StoreLocations, nodes []NodeStores) (unprepared 
 
 // Reserve returns the active store with a sequence for the first entry in a new store, whose last entry is last. Every
 // abandoned attempt stays below it, so none can hide the catalog. One more entry may still be recorded before it.
-func Reserve(s protocol.ActiveStore, last, snapshotEvery int64) protocol.ActiveStore {
+// It fails once another node has switched: the entry would then hide the catalog of the active store.
+func Reserve(
+	s protocol.ActiveStore, stores protocol.StoreLocations, last, snapshotEvery int64,
+) (protocol.ActiveStore, error) {
+	if s.UsedBy(stores) != stores.Previous {
+		return s, fmt.Errorf("%s is the active store already", stores.Own)
+	}
 	s.Reserved = (max(s.Reserved, s.Sequence+1, last)/snapshotEvery + 1) * snapshotEvery
-	return s
+	return s, nil
 }
 
 // Switch returns the active store after the first entry in the node's own store. It fails if that entry is outdated.

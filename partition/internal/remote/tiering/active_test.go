@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -40,7 +41,14 @@ func TestOnlyOneOfTwoCopiesOfAStoreContinues(t *testing.T) {
 func TestAMoveCountsOnlyWithACurrentSnapshot(t *testing.T) {
 	stores := protocol.StoreLocations{Own: "new", Previous: "old"}
 	base := continued(t, NewCatalog("0123456789"), "base")
-	active := Reserve(base.Record(protocol.ActiveStore{Locations: []string{"old"}}), 0, 64)
+	reserve := func(s protocol.ActiveStore) protocol.ActiveStore {
+		s, err := Reserve(s, stores, 0, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	active := reserve(base.Record(protocol.ActiveStore{Locations: []string{"old"}}))
 	header := base.Header
 	header.Sequence, header.ID, header.Moves, header.Era = active.Reserved, "moved", 1, "new"
 	snapshot := base.Next(header, nil, true).Entry
@@ -49,7 +57,7 @@ func TestAMoveCountsOnlyWithACurrentSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, later := range map[string]protocol.ActiveStore{
-		"another entry": continued(t, base, "late").Record(active), "another attempt": Reserve(active, 0, 64),
+		"another entry": continued(t, base, "late").Record(active), "another attempt": reserve(active),
 	} {
 		if _, err := Switch(later, snapshot, stores); err == nil || moved.Standing(later) != Diverged {
 			t.Errorf("the snapshot counts after %s", name)
@@ -59,8 +67,32 @@ func TestAMoveCountsOnlyWithACurrentSnapshot(t *testing.T) {
 	if err != nil || active.UsedBy(stores) != "new" || moved.Standing(active) != Recorded {
 		t.Errorf("after the switch: %+v, %v", active, err)
 	}
+	if _, err := Reserve(active, stores, 0, 64); err == nil {
+		t.Error("a slower attempt can write its snapshot to the active store")
+	}
 	inFlight := Commit{Ticket: Ticket{base.Writer(1, "u"), 1}}
 	if moved.Next(moved.Header, []Commit{inFlight}, false).Applied[0] {
 		t.Error("an upload to the previous store is committed")
+	}
+}
+
+func TestALocationIsDroppedOnceNoNodeUsesIt(t *testing.T) {
+	node := func(own, previous string) NodeStores {
+		return NodeStores{StoreLocations: protocol.StoreLocations{Own: own, Previous: previous}, Known: true}
+	}
+	for name, c := range map[string]struct {
+		other NodeStores
+		want  []string
+	}{
+		"used":                  {node("a", ""), []string{"a", "b"}},
+		"used until a move":     {node("c", "a"), []string{"a", "b"}},
+		"possibly used":         {NodeStores{}, []string{"a", "b"}},
+		"left":                  {node("b", ""), []string{"b"}},
+		"named as the previous": {node("b", "a"), []string{"b"}},
+	} {
+		active := protocol.ActiveStore{Locations: []string{"a", "b"}}
+		if got := Locate(active, "b", []NodeStores{c.other}).Locations; !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
 	}
 }
