@@ -43,6 +43,8 @@ type progress struct {
 	// caughtUp is the monotonic time at which everything was last uploaded or on its way.
 	caughtUp time.Duration
 	nudged   bool
+	// idle says that the last plan has read the log and found nothing to upload.
+	idle bool
 }
 
 // plan is one round.
@@ -72,6 +74,7 @@ func (u *uploader) plan(state *catalog.State, now time.Duration, wall int64) *pl
 			was.nudged = true
 			p.flush = append(p.flush, l.PID)
 		}
+		was.idle = b.head != nil && b.bytes == 0 && b.err == nil
 		seen[l.Partition] = was
 		pending += b.bytes
 		p.lag = max(p.lag, now-was.caughtUp)

@@ -49,6 +49,7 @@ func (u *uploader) round() {
 	}, func(error) {
 		u.forgetOthers()
 		u.Forget(func(open bucket.Problem) bool { return open.Kind == bucket.SetAside && state.Writable })
+		u.closeIdleProblems()
 		u.reportLag(p)
 		for _, pid := range p.flush {
 			u.ctx.Send(pid, FlushWanted{})
@@ -61,6 +62,15 @@ func (u *uploader) round() {
 			u.uploadAll(state.Catalog, p, confirmed)
 		})
 	})
+}
+
+// closeIdleProblems closes those of partitions that have nothing to upload, so that no upload would close them.
+func (u *uploader) closeIdleProblems() {
+	for _, open := range u.List() {
+		if open.Task == taskUpload && u.progress[open.Partition].idle {
+			u.ReportPartition(u.ctx, taskUpload, open.Partition, open.Topic, nil)
+		}
+	}
 }
 
 func (u *uploader) reportLag(p *plan) {
