@@ -276,7 +276,7 @@ func (a *replicaActor) copy(ctx *actors.Context, m *replication.Pulled) error {
 	a.machine.Heard(m.LeaderEpoch, m.HighWatermark)
 	a.moved = a.moved || a.matchedEpoch != m.LeaderEpoch && !a.handle.View().InSync // see Host.joinsUncompared
 	a.matchedEpoch, a.conflict = m.LeaderEpoch, false
-	if start := min(a.adoptable(m), a.machine.HighWatermark()); start > a.log.StartOffset() && len(a.starts) == 0 {
+	if start := min(a.adoptable(m), a.machine.HighWatermark()); start > a.durableStart() && len(a.starts) == 0 {
 		a.queueStart(startMove{before: start})
 	}
 	a.moved = true
@@ -478,7 +478,8 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 		return
 	}
 	if a.machine.Agrees() && !a.machine.Sealed() {
-		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.WrittenOffset(), Flushed: a.log.FlushedOffset(), LogStart: a.startOffset()}
+		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.WrittenOffset(), Flushed: a.log.FlushedOffset()}
+		at.LogStart = a.deletedBefore()
 		if mutation.Is(mutation.FollowerUnflushed) {
 			at.End, at.Flushed = a.log.EndOffset(), a.log.EndOffset()
 		}

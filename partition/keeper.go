@@ -70,6 +70,7 @@ type keeper struct {
 	snapshotBytes int64 // appended since the last producer snapshot: what a start has to replay
 	snapshotAt    int64 // offset of the newest producer snapshot on the disk; -1 if there is none
 
+	unsavedStart
 	tiered
 }
 
@@ -213,7 +214,11 @@ func (k *keeper) flushEnded(ctx *actors.Context, m *flushed) (done bool, err err
 	case removed > 0: // there is room now
 		k.flush(ctx)
 	default:
-		ctx.Logger().Warn("flush postponed: the disk is full", slog.String("partition", k.handle.Partition.String()), slog.Any("error", err))
+		message := "flush postponed: the disk is full"
+		if !lacksSpace(err) {
+			message = "flush postponed: the system is short of file descriptors or memory"
+		}
+		ctx.Logger().Warn(message, slog.String("partition", k.handle.Partition.String()), slog.Any("error", err))
 		k.flushAt = ctx.Mono() + flushRetry
 		if !trimmed && k.log.Tail().Err() != nil {
 			k.goOnRemoving(ctx)

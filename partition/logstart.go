@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"log/slog"
+	"syscall"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -22,6 +23,36 @@ type startMove struct {
 	before    int64 // exclusive
 	retention bool
 	saving    bool // the host was asked to make it durable
+}
+
+// unsavedStart describes a local start offset that retention has moved without a checkpoint, on a full disk.
+type unsavedStart struct {
+	startUnsaved bool
+	savedStart   int64 // the last one in the checkpoint, if startUnsaved
+}
+
+// durableStart is the local start offset that the log would have after a crash, at least.
+func (k *keeper) durableStart() int64 {
+	if k.startUnsaved {
+		return min(k.savedStart, k.log.StartOffset())
+	}
+	return k.log.StartOffset()
+}
+
+// deletedBefore is the offset below which no crash brings records back. DeleteRecords waits for it. Readers get
+// startOffset, because the records between the two cannot be read.
+func (k *keeper) deletedBefore() int64 { return min(k.startOffset(), k.durableStart()) }
+
+// noteStartMove precedes a move of the local start offset.
+func (k *keeper) noteStartMove(to int64, saved bool) {
+	switch {
+	case saved:
+		k.savedStart = max(k.savedStart, to)
+		k.startUnsaved = k.startUnsaved && to < k.log.StartOffset()
+	case to > k.log.StartOffset():
+		k.savedStart = k.durableStart()
+		k.startUnsaved = true
+	}
 }
 
 // retain begins the move of the log start that retention wants, if any, below the high watermark hw.
@@ -115,6 +146,16 @@ func (k *keeper) saveStarts(ctx *actors.Context) {
 	}
 }
 
+// lacksSpace reports a refusal that deleting files can end. Any other, such as a shortage of file descriptors, is no
+// reason to delete records without a checkpoint and a producer snapshot.
+func lacksSpace(err error) bool {
+	var errno syscall.Errno
+	if errors.As(err, &errno) && errno != syscall.ENOSPC && errno != syscall.EDQUOT {
+		return false
+	}
+	return isRefusal(err)
+}
+
 // advance ends the moves of the log start up to upTo. One that could not be written down leaves the log start where it was, except that
 // retention frees a full disk all the same: after a crash the log start may then come back.
 func (k *keeper) advance(upTo int64, failure error) error {
@@ -122,7 +163,7 @@ func (k *keeper) advance(upTo int64, failure error) error {
 	for _, s := range k.starts {
 		if s.before > upTo {
 			left = append(left, s)
-		} else if failure == nil || s.retention && isRefusal(failure) {
+		} else if failure == nil || s.retention && lacksSpace(failure) {
 			expiry := removal.Expiry{Before: s.before, HighWatermark: k.handle.View().HighWatermark}
 			invariant.Check(removal.Decide(expiry) == removal.Delete, "%v: log start offset %d, high watermark %d",
 				k.handle.Partition, expiry.Before, expiry.HighWatermark)

@@ -39,10 +39,6 @@ type tiered struct {
 	freshRead int64
 	attempted int64 // of the catalog's state that remote is from
 
-	// unsavedStart says that retention has moved the local start past savedStart without a checkpoint, on a full disk.
-	unsavedStart bool
-	savedStart   int64
-
 	wantedStart    int64 // by DeleteRecords or retention, and not yet in the head
 	expiring       bool  // Invariant: one startCommitted is outstanding if it is set, otherwise none.
 	retentionTimer bool  // a localRetentionDue is scheduled
@@ -74,28 +70,7 @@ func (k *keeper) startOffset() int64 {
 	if k.remote == nil {
 		return k.log.StartOffset()
 	}
-	return min(k.start, k.durableStart())
-}
-
-// durableStart is the local start offset that a tiered log would have after a crash, at least.
-func (k *keeper) durableStart() int64 {
-	if k.unsavedStart {
-		return min(k.savedStart, k.log.StartOffset())
-	}
-	return k.log.StartOffset()
-}
-
-// noteStartMove precedes a move of the local start offset.
-func (k *keeper) noteStartMove(to int64, saved bool) {
-	switch {
-	case k.remote == nil:
-	case saved:
-		k.savedStart = max(k.savedStart, to)
-		k.unsavedStart = k.unsavedStart && to < k.log.StartOffset()
-	case to > k.log.StartOffset():
-		k.savedStart = k.durableStart()
-		k.unsavedStart = true
-	}
+	return min(k.start, k.log.StartOffset())
 }
 
 // lookAtRemote derives the start offset from the catalog, for a leader epoch.
@@ -104,7 +79,6 @@ func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
 	if !config.Enabled {
 		k.remote = nil
 		k.freshRead = 0
-		k.unsavedStart = false
 		k.headless = local
 		if k.leaderTiered {
 			k.headless = -1
@@ -154,6 +128,7 @@ func (a *replicaActor) showStart(upTo int64, fault protocol.Fault, out *replica.
 		local = a.log.StartOffset()
 	}
 	a.machine.KeepsFrom(local, a.remote == nil || a.remote.Known)
+	a.machine.StartUnsaved(a.startOffset() - a.deletedBefore())
 	a.machine.Trimmed(upTo, a.startOffset(), fault, out)
 }
 

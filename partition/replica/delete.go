@@ -37,7 +37,7 @@ func (m *Machine) deleteRecords(c *protocol.DeleteRecords, out *Out) {
 		fault = protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "too many deletions in flight"}
 	default:
 		m.deletions = append(m.deletions, d)
-		if d.before > m.start {
+		if d.before > m.savedStart() {
 			out.Starts = append(out.Starts, d.before)
 		}
 		return
@@ -58,8 +58,14 @@ func (m *Machine) Trimmed(upTo, start int64, fault protocol.Fault, out *Out) {
 // KeepsFrom says where the files of a tiered log begin, or 0, and whether the start of the whole log is known.
 func (m *Machine) KeepsFrom(local int64, known bool) { m.local, m.unstarted = local, !known }
 
+// StartUnsaved precedes Trimmed. It says how many offsets below the new start a crash could bring back.
+func (m *Machine) StartUnsaved(offsets int64) { m.unsaved = offsets }
+
+// savedStart is the start offset after a crash, at least.
+func (m *Machine) savedStart() int64 { return m.start - m.unsaved }
+
 // deletedBefore is below which records are gone here and on every replica that could be the next to lead.
-func (m *Machine) deletedBefore() int64 { return min(m.start, m.leader.lowStart()) }
+func (m *Machine) deletedBefore() int64 { return min(m.savedStart(), m.leader.lowStart()) }
 
 // answerDeletions answers whose records are gone for good.
 func (m *Machine) answerDeletions(out *Out) {

@@ -55,6 +55,7 @@ type Machine struct {
 	follower        Follower
 	start           int64 // LogStartOffset
 	local           int64 // where the files of a tiered log begin, else 0
+	unsaved         int64 // how far a crash could move start back
 	unstarted       bool  // start is only a lower bound
 	writtenEnd      int64 // see Written
 	acknowledgedEnd int64 // see AcknowledgedEnd
