@@ -31,6 +31,9 @@ func (s *State) check(h Header, digest uint32) Verdict {
 	if h.ProducerID < 0 {
 		return Verdict{}
 	}
+	if v := s.checkBeforeGap(h); !v.Append() {
+		return v
+	}
 	e := s.entries[h.ProducerID]
 	switch {
 	case e == nil && s.full():

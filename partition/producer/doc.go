@@ -26,7 +26,8 @@
 //
 // Batches of our own coordinators (transactional offset commits) carry no sequence and are only checked for epoch and transaction.
 //
-// A producer ID that the log also knows from a mirror has stricter rules: see moved.go.
+// A producer ID that the log also knows from a mirror has stricter rules: see moved.go. For a snapshot that is older
+// than the log start, see gap.go.
 //
 // # Applying before writing
 //

@@ -57,6 +57,8 @@ type State struct {
 	markers uint64 // applied so far, for Guard
 	passed  uint64 // the newest of them that no entry remembers
 	expired bool   // Expire has been called
+
+	beforeGap map[protocol.ProducerID]*entry // see gap.go
 }
 
 // txn is an open transaction.
@@ -238,6 +240,7 @@ func (s *State) Expire(now int64, after time.Duration) int {
 	distrust := nearlyFull && s.expired
 	s.expired = true
 	s.keepMirrored()
+	s.expireBeforeGap(now, after)
 	for id, e := range s.entries {
 		old := now-e.timestamp >= after.Milliseconds() || distrust && e.timestamp > now
 		if !e.used && e.txnFirst == noOffset && old {

@@ -48,7 +48,9 @@ func RestoreSnapshot(
 			var s *producer.State
 			if s, err = producer.Restore(producer.Config{}, data, offset); err == nil {
 				if offset < log.StartOffset() { // the disk was too full for a newer one when retention freed space
-					s.ForgetOpen()
+					logger.Info("the producer snapshot is older than the log start: retries of the batches between "+
+						"them are not recognized", "dir", log.Dir(), "from", offset, "to", log.StartOffset()-1)
+					s.SkipGap()
 				}
 				return s, offset, nil
 			}
