@@ -51,6 +51,7 @@ type Leader struct {
 	acknowledged int64 // the end of the last batch that was acknowledged with acks=1
 	sealed       bool  // see sealing.onDisk
 	leaseExpired bool  // see Now
+	tookDirectly bool  // a batch of this term was not forwarded by the former leader
 }
 
 // unknown is the position of a follower that was not heard of in this term.

@@ -24,7 +24,7 @@ func (m *Machine) produce(now Now, p *protocol.Produce, out *Out) {
 		m.mirror(p, b, out)
 		return
 	}
-	if p.Conditional && p.After != m.end(out) || p.AppendAt != nil && *p.AppendAt != m.end(out) {
+	if p.Conditional && p.After != m.end(out) || p.AppendAt != nil && !m.followsFormerLeader(p, out) {
 		out.refuse(p, protocol.Fault{Code: protocol.OffsetOutOfRange, Reason: "the log has a different end offset"})
 		return
 	}
@@ -92,7 +92,14 @@ func (m *Machine) take(now Now, p *protocol.Produce, b record.Batch, h producer.
 	default:
 		base := m.assign(p, b, out)
 		m.producers.ApplyIdentified(h, base, out.End-1, b.MaxTimestamp())
+		m.leader.tookDirectly = m.leader.tookDirectly || p.AppendAt == nil
 	}
+}
+
+// followsFormerLeader reports whether a forwarded batch would directly follow what its sender had. The offset alone
+// does not tell: a client's later batch may have taken the place of an earlier forwarded one of the same length.
+func (m *Machine) followsFormerLeader(p *protocol.Produce, out *Out) bool {
+	return *p.AppendAt == m.end(out) && !m.leader.tookDirectly
 }
 
 // produceMarker has the control batch appended that ends a transaction here. It takes an offset like any other batch and is written and
