@@ -25,6 +25,7 @@
 //	no record         of an aborted transaction, or without key
 //	an empty batch    that holds the last sequence of a producer which the log still knows, or the last offset of a rewritten segment:
 //	                  recovery takes a gap between segments for a loss. Readers of records do not see it (storage.View.LocateRecords)
+//	                  Outside transactions, also one of the four batches before that, which may be retried
 //
 // The local log of a tiered topic keeps all tombstones and markers, because what they cancel may be in the object
 // store only. There a Pass applies the same rules to the whole log.

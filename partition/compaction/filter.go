@@ -86,6 +86,9 @@ func (f *filter) isLast(b record.Batch) bool {
 	if !ok || b.ProducerID() < 0 {
 		return false
 	}
+	if last.Offset >= 0 && !b.IsTransactional() { // a new replica needs these to recognize retries
+		return last.Offset-last.Window <= b.LastOffset() && b.LastOffset() <= last.Offset
+	}
 	if last.Offset >= 0 {
 		return b.LastOffset() == last.Offset
 	}

@@ -8,6 +8,8 @@ type Last struct {
 	Epoch      protocol.ProducerEpoch
 	// Offset is the last one of its newest batch of data, -1 if nothing but markers is known of this epoch.
 	Offset int64
+	// Window is how many offsets before Offset the oldest batch ends whose retry is still recognized.
+	Window int64
 }
 
 // Lasts lists where every producer stands, by id: compaction keeps these batches, without their records if need be, as they hold the
@@ -18,6 +20,7 @@ func (s *State) Lasts() []Last {
 		last := Last{ProducerID: e.id, Epoch: e.epoch, Offset: noOffset}
 		if b, ok := e.newest(); ok {
 			last.Offset = b.lastOffset
+			last.Window = b.lastOffset - e.batches[0].lastOffset
 		}
 		out = append(out, last)
 	}
