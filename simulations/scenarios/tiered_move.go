@@ -55,6 +55,8 @@ type storeMover struct {
 	mistaken bool
 	// active is the latest that any node has seen.
 	active protocol.ActiveStore
+	// copiedAt is the last catalog entry that both mounted copies have had.
+	copiedAt int64
 }
 
 func newStoreMover(r *run) *storeMover {
@@ -112,6 +114,7 @@ func (m *storeMover) begin(s *sim.Stream) {
 	case 1:
 		m.count(copiesMounted)
 		m.buckets[1].CopyFrom(m.buckets[0])
+		m.copiedAt = lastEntry(m.buckets[0])
 		m.wanted.swapped = true
 		m.mistaken = true
 	default:
@@ -135,6 +138,9 @@ func (m *storeMover) correct() {
 // hasActive reports whether a bucket has the last entry that the metadata has recorded.
 func (m *storeMover) hasActive(b *sim.Bucket) bool {
 	m.observe()
+	if m.active.Sequence <= m.copiedAt { // either copy may have replaced it with a snapshot since
+		return true
+	}
 	data := maps.Collect(b.Objects())[fmt.Sprintf("catalog/%020d.json.gz", m.active.Sequence)]
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
@@ -142,6 +148,17 @@ func (m *storeMover) hasActive(b *sim.Bucket) bool {
 	}
 	text, err := io.ReadAll(r)
 	return err == nil && bytes.Contains(text, []byte(m.active.Entries[len(m.active.Entries)-1]))
+}
+
+// lastEntry returns the sequence of a bucket's newest catalog entry.
+func lastEntry(b *sim.Bucket) (last int64) {
+	for key := range b.Objects() {
+		var sequence int64
+		if _, err := fmt.Sscanf(key, "catalog/%d.json.gz", &sequence); err == nil {
+			last = max(last, sequence)
+		}
+	}
+	return last
 }
 
 // observe notes the latest metadata of the ready nodes.
@@ -181,7 +198,8 @@ func (m *storeMover) restart(n *node, cleanly bool) {
 func (m *storeMover) finish() {
 	m.buckets[1].Heal()
 	if m.mistaken && m.wanted.swapped { // the cluster cannot choose while its only nodes are on a stale copy
-		m.wanted.swapped = !m.hasActive(m.buckets[0])
+		m.wanted.swapped = !m.hasActive(m.buckets[0]) ||
+			m.hasActive(m.buckets[1]) && lastEntry(m.buckets[1]) > lastEntry(m.buckets[0])
 		for _, n := range m.outdated() {
 			m.restart(n, false)
 		}
