@@ -371,7 +371,7 @@ func (a *replicaActor) trimmed(ctx *actors.Context, upTo int64, failure error) {
 	if a.ending != serving {
 		return
 	}
-	if err := a.advance(upTo, failure); err != nil {
+	if err := a.advance(ctx.Mono(), upTo, failure); err != nil {
 		a.fail(ctx, err)
 		return
 	}

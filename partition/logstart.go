@@ -29,6 +29,27 @@ type startMove struct {
 type unsavedStart struct {
 	startUnsaved bool
 	savedStart   int64 // the last one in the checkpoint, if startUnsaved
+	retries      retryHorizon
+}
+
+// retryTimeMax is the longest time for which clients retry a batch by default: librdkafka's message.timeout.ms.
+const retryTimeMax = 5 * time.Minute
+
+// retryHorizon finds the batches that are too old to be retried. Without a producer snapshot, a tiered log keeps the
+// others: after a crash a retry would be appended again, beside the original in the object store.
+type retryHorizon struct {
+	before int64 // exclusive
+	// end was the log end at the monotonic time seenAt.
+	end    int64
+	seenAt time.Duration
+}
+
+// settled returns the offset below which no batch is retried any more.
+func (h *retryHorizon) settled(now time.Duration, end int64) int64 {
+	if h.end == 0 || now-h.seenAt >= retryTimeMax {
+		*h = retryHorizon{before: h.end, end: end, seenAt: now}
+	}
+	return h.before
 }
 
 // durableStart is the local start offset that the log would have after a crash, at least.
@@ -158,12 +179,15 @@ func lacksSpace(err error) bool {
 
 // advance ends the moves of the log start up to upTo. One that could not be written down leaves the log start where it was, except that
 // retention frees a full disk all the same: after a crash the log start may then come back.
-func (k *keeper) advance(upTo int64, failure error) error {
+func (k *keeper) advance(now time.Duration, upTo int64, failure error) error {
 	left := k.starts[:0]
 	for _, s := range k.starts {
 		if s.before > upTo {
 			left = append(left, s)
 		} else if failure == nil || s.retention && lacksSpace(failure) {
+			if failure != nil && k.remote != nil && k.producers.Len() > 0 {
+				s.before = min(s.before, max(k.snapshotAt, k.retries.settled(now, k.log.EndOffset())))
+			}
 			expiry := removal.Expiry{Before: s.before, HighWatermark: k.handle.View().HighWatermark}
 			invariant.Check(removal.Decide(expiry) == removal.Delete, "%v: log start offset %d, high watermark %d",
 				k.handle.Partition, expiry.Before, expiry.HighWatermark)

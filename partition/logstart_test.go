@@ -3,9 +3,11 @@ package partition
 import (
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -55,5 +57,28 @@ func TestDeleteRecordsWaitsForTheCheckpointThatRetentionSkipped(t *testing.T) {
 	out := actortest.Take[*protocol.RecordsDeleted](t, s.turn(&startSaved{start: save.start}))
 	if out.Failed() || out.LowWatermark != start {
 		t.Errorf("with a checkpoint for %d: %+v", start, out)
+	}
+}
+
+func TestATieredLogKeepsBatchesThatMayBeRetriedUntilTheyAreInASnapshot(t *testing.T) {
+	s := newStage(t, diskConfig())
+	for sequence := range int32(4) {
+		m, _ := s.message(1, producing{pid: 4, sequence: sequence})
+		s.flush(s.turn(m))
+	}
+	k := &s.actor.keeper
+	k.remote = &view.Remote{}
+	k.snapshotAt = 1
+	for _, step := range []struct {
+		now  time.Duration
+		want int64
+	}{{time.Hour, 1}, {time.Hour + retryTimeMax - time.Second, 1}, {time.Hour + retryTimeMax, 3}} {
+		k.starts = []startMove{{before: 3, retention: true}}
+		if err := k.advance(step.now, 3, storage.Refusal(syscall.ENOSPC)); err != nil {
+			t.Fatal(err)
+		}
+		if start := k.log.StartOffset(); start != step.want {
+			t.Errorf("at %v the local log starts at %d, want %d", step.now, start, step.want)
+		}
 	}
 }
