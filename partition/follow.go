@@ -56,6 +56,8 @@ type following struct {
 	memberAtLoss bool                 // see protocol.HostedPartition
 
 	conflict bool // it has refused a truncation, and has not matched a leader since
+
+	mayBeOutdated bool // see noteAbsence
 }
 
 // unfed is what the feeder knows of a new leader. That its log is empty is news, too: followers may have asked before it was there.
@@ -74,6 +76,8 @@ type cut struct {
 	verdict removal.Verdict
 	// keepsAll extends the verdict to the records below to: see removal.Bypassed.
 	keepsAll bool
+	// outdated says that the follower itself has decided to begin anew, and has yet to ask for the producers.
+	outdated bool
 }
 
 // assign takes a decision of the controller about this replica: configuration, in-sync set, who leads in which epoch.
@@ -110,6 +114,7 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 
 // take gives the replica its role.
 func (a *replicaActor) take(p *protocol.HostedPartition) {
+	a.noteAbsence(p)
 	a.decided, a.unhurried, a.uncleanEpoch = p.PartitionEpoch, replication.Unhurried(p), p.UncleanEpoch
 	a.incoming, a.fullISR = incoming(p, a.node), len(p.ISR) >= len(p.Replicas)
 	if p.Leader == a.node || !a.incoming && view.OfHandle(a.handle).Shortage.Load() == view.AwaitsRoom {
@@ -230,6 +235,9 @@ func (a *replicaActor) pulled(ctx *actors.Context, m *replication.Pulled) {
 	case a.goesBack(m.Batches):
 		epoch := protocol.LeaderEpoch(record.Batch(m.Batches).LeaderEpoch())
 		a.truncateToLeader(ctx, m, &cut{to: a.common(epoch, m.From)})
+		m.Release()
+	case a.isOutdated(m):
+		a.copyAgain(ctx, m)
 		m.Release()
 	default:
 		if err := a.copyWithinLimit(ctx, m); err != nil && a.ending == serving {
@@ -426,9 +434,11 @@ func (a *replicaActor) wasCut(ctx *actors.Context, c *cut) {
 	}
 	if c.err == nil {
 		a.producers, a.snapshotAt, a.snapshotBytes = c.producers, c.snapshotAt, c.replayed
-		if c.anew {
+		if c.anew && !c.outdated {
 			a.begunIn = c.epoch
 		}
+		a.mayBeOutdated = a.mayBeOutdated && !c.anew
+		a.retries = retryHorizon{}
 		a.machine.Truncated(a.log.StartOffset(), a.log.EndOffset(), c.producers)
 		a.freshRead, a.heard = 0, min(a.heard, a.log.StartOffset())
 		a.lookAtRemote(a.machine.Epoch())
