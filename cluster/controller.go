@@ -129,6 +129,7 @@ type Controller struct {
 
 	lease      lease
 	unheard    time.Duration // how long the node has been out of touch with the controller
+	foundAt    *int64        // the metadata offset with which the node last became current; nil while it is not
 	successors successors
 	quorumLost bool             // as the partition host was told
 	number     uint64           // of the last proposal of deciders that resigned
@@ -254,8 +255,8 @@ func (c *Controller) EndTurn(*actors.Context) {
 		c.Fail(errForked)
 		return
 	}
-	c.cfg.Images.inTouch.Store(current && !c.cfg.Images.Outdated())
 	done := c.broker.publish(current && c.registrar.registered(c.broker))
+	c.noteInTouch(current && !c.cfg.Images.Outdated())
 	if c.decider != nil {
 		done = c.decider.everywhere(c.broker.image, done)
 	}
@@ -266,6 +267,18 @@ func (c *Controller) EndTurn(*actors.Context) {
 	c.registrar.applied(c.broker)
 	c.handedOver()
 	c.succeed()
+}
+
+// noteInTouch sets Images.InTouch. A node that has been away is in touch once the metadata that it has missed is in
+// force. Until then, a replaced leader would take its own producer state for the partition's, and refuse valid batches.
+func (c *Controller) noteInTouch(current bool) {
+	if !current {
+		c.foundAt = nil
+	} else if c.foundAt == nil {
+		c.foundAt = new(c.broker.image.MetadataOffset)
+	}
+	published := c.broker.published
+	c.cfg.Images.inTouch.Store(current && (published == nil || published.MetadataOffset >= *c.foundAt))
 }
 
 // heartbeat does what is due in every broker.heartbeat.interval.ms.
