@@ -450,8 +450,12 @@ func (a *replicaActor) retire(ctx *actors.Context, why ending, fault protocol.Fa
 
 // retireWhenQuiet goes on with retire when no flush and no snapshot holds the log.
 func (a *replicaActor) retireWhenQuiet(ctx *actors.Context) {
-	if a.flushing || a.writing || a.snapshot != nil || a.sealBusy || a.log.Committing() {
+	if a.flushing || a.writing || a.snapshot != nil && a.snapshot.writing || a.sealBusy || a.log.Committing() {
 		return
+	}
+	if a.snapshot != nil && (a.ending == dropped || a.ending == closing) { // it waits for a flush that will not come
+		a.snapshot = nil
+		a.snapshotBytes += snapshotEvery
 	}
 	switch a.ending {
 	case dropped:

@@ -82,3 +82,14 @@ func TestATieredLogKeepsBatchesThatMayBeRetriedUntilTheyAreInASnapshot(t *testin
 		}
 	}
 }
+
+// The host, and with it the node's metadata, waits for the log to close.
+func TestADroppedPartitionDoesNotWaitForItsSnapshot(t *testing.T) {
+	s := newStage(t, diskConfig())
+	s.actor.snapshot = &snapshot{offset: 1} // beyond what is flushed, and no flush is under way
+
+	s.turn(dropLog{why: movedAway})
+	if s.actor.ending != closed {
+		t.Error("the log is still open")
+	}
+}
