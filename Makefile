@@ -81,6 +81,9 @@ UNWATCHED := actors/streams/disk cmd/example
 # These start no goroutines themselves, and have long property tests.
 UNWATCHED += actors/record cluster/raft cluster/placement cluster/controller partition/compaction
 UNWATCHED += transport/schemaregistry/state
+# These run whole brokers, as cmd/node does, and would take CI past its time limit. It runs them without the detector.
+RACE_BY_HAND := cmd/cli cmd/internal/service/restore
+UNWATCHED += $(if $(CI),$(RACE_BY_HAND))
 LAYERS    := ./actors/... ./partition/... ./cluster/... ./group/... ./transport/... ./cmd/...
 RACE      ?= $(filter-out $(addprefix %/,$(UNWATCHED)),$(shell .ci/concurrent $(LAYERS)))
 
@@ -177,6 +180,7 @@ integration: bin/troupe $(CLUSTERED)  ## broker processes, databases, other clie
 	else echo 'skipped: the replays of Testcontainers need root'; fi
 
 race:  ## tests under the race detector, with the assertions that are too expensive for production
+	@$(if $(CI),echo 'skipped: the race detector on $(RACE_BY_HAND): run by make race outside CI')
 	@$(TESTRUN) -full -- $(UNITFLAGS) -count=1 -short $(RACEFLAGS) $(RACE)
 
 # Compiles what compat and race need. CI does it at low priority while other tests wait for their servers.
