@@ -76,7 +76,7 @@ type cut struct {
 	verdict removal.Verdict
 	// keepsAll extends the verdict to the records below to: see removal.Bypassed.
 	keepsAll bool
-	// outdated says that the follower itself has decided to begin anew, and has yet to ask for the producers.
+	// outdated says that the follower itself has decided to empty its log, and has yet to ask for the producers.
 	outdated bool
 }
 
