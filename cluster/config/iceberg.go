@@ -45,7 +45,8 @@ var icebergTopicKeys = []Key{
 		Doc: "How record values become columns: by their registered schema, as one string or as bytes; auto " +
 			"detects the format."},
 	{Name: "iceberg.partition.by", Type: String, Default: partitioning.Default, Valid: partitionSpec, Enforced: true,
-		Doc: "Partitioning of the table: none, or a list such as day(created), bucket(16, id), region."},
+		Doc: "Partitioning of the table: none, or a list such as day(created), bucket(16, id), region; " +
+			"unless it is set, a new table in upsert mode has none."},
 	{Name: "iceberg.commit.interval.ms", Type: Long, Default: "60000", Valid: atLeast(100), Enforced: true,
 		Synonyms: []string{"log.iceberg.commit.interval.ms"},
 		Doc:      "Milliseconds between commits of new records to the table."},

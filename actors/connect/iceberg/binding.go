@@ -70,7 +70,7 @@ func (w *writer) bind(ctx context.Context, shape *columns.Shape) (project column
 		}
 		return project, nil
 	}
-	if change != nil || !w.isBound() || w.table.Properties[partitionKey] != w.task.Config.Text(partitionBy) {
+	if change != nil || !w.isBound() || w.table.Properties[partitionKey] != w.partitioning() {
 		if err := w.changeLayout(ctx, row, shape != nil); err != nil {
 			return nil, err
 		}
@@ -135,7 +135,7 @@ func (w *writer) evolve(t *table.Table, row *columns.Shape) (*format.Change, err
 
 // followSettings applies a new iceberg.partition.by. Its columns may be missing until the table has a value.
 func (w *writer) followSettings(ctx context.Context, hasValue bool) error {
-	t, wanted := w.table, w.task.Config.Text(partitionBy)
+	t, wanted := w.table, w.partitioning()
 	if t.Properties[partitionKey] == wanted {
 		return nil
 	}

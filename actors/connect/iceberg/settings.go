@@ -95,9 +95,10 @@ var tableSettings = connect.Settings{
 		Doc: "A row per record (append) or per key (upsert); only append runs more than one task."},
 	{Name: formatSetting, Type: connect.Text, Default: auto, Valid: connect.OneOf(auto, "schema", "string", "bytes"),
 		Group: "Table", Doc: "How values that no converter has decoded become columns."},
-	{Name: partitionBy, Type: connect.Text, Default: partitioning.Default, Group: "Table",
+	{Name: partitionBy, Type: connect.Text, Group: "Table",
 		Valid: func(text string) error { _, err := partitioning.Parse(text); return err },
-		Doc:   "Partitioning of the table: none, or a list such as day(created), bucket(16, id), region."},
+		Doc: "Partitioning of the table: none, or a list such as day(created), bucket(16, id), region; by default " +
+			partitioning.Default + ", and none for a new table in upsert mode."},
 	{Name: "iceberg.commit.interval.ms", Type: connect.Long, Default: "60000", Valid: connect.AtLeast(100),
 		Group: "Table", Doc: "Milliseconds between commits."},
 	{Name: "iceberg.snapshot.retention.ms", Type: connect.Long, Default: defaultRetention, Valid: connect.AtLeast(1000),

@@ -165,7 +165,7 @@ func (w *writer) checkTopic(ctx context.Context) error {
 func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table, error) {
 	c := table.Config{
 		Catalog: w.lake.catalog, Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
-		Target: w.task.Config.Int("iceberg.target.file.bytes"),
+		Target: w.task.Config.Int("iceberg.target.file.bytes"), ShortSummaries: w.hasShortSummaries,
 	}
 	if name == w.name { // a new one would lack what the topic has deleted, and the cause may be an unmounted volume
 		c.Vanished = connect.Retriable(fmt.Errorf("the table %s has disappeared: put it back, or turn iceberg.enable "+
@@ -224,6 +224,9 @@ func (w *writer) createTable(ctx context.Context, name catalog.Name, row *column
 	properties := map[string]string{
 		topicKey: w.topic, topicIDKey: w.topicID, modeKey: mode, rules.CheckpointKey: c.Encode(),
 		"write.parquet.compression-codec": "zstd",
+	}
+	if mode == upsertMode {
+		properties[defaultPartitionKey] = unpartitioned
 	}
 	if w.lake.restore != "" {
 		properties[restoreKey] = w.lake.restore

@@ -28,6 +28,8 @@ import (
 // metadataInterval is how soon a change of the metadata starts or stops a writer.
 const metadataInterval = 250 * time.Millisecond
 
+const partitionBy = "iceberg.partition.by"
+
 // Service has the writers of one broker. It is safe for concurrent use.
 type Service struct {
 	settings *config.Broker
@@ -81,6 +83,9 @@ func (s *Service) reconcile(ctx context.Context, img *image.Image, running *sync
 			continue
 		}
 		settings := connect.Config(s.node.TableSettings(t))
+		if _, set := config.Find(t.Config, partitionBy); !set {
+			delete(settings, partitionBy) // the default depends on the table
+		}
 		r := stale[t.ID]
 		if r != nil && maps.Equal(r.settings, settings) {
 			delete(stale, t.ID)

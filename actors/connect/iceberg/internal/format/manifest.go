@@ -200,8 +200,8 @@ func pathBound(file object, name string) string {
 	return ""
 }
 
-// EncodeManifestList returns the manifest list of s.
-func EncodeManifestList(s *Snapshot, manifests []Manifest) ([]byte, error) {
+// EncodeManifestList returns the manifest list of s, with further properties in its header.
+func EncodeManifestList(s *Snapshot, manifests []Manifest, properties map[string]string) ([]byte, error) {
 	var records []object
 	for _, m := range manifests {
 		records = append(records, m.record)
@@ -213,7 +213,19 @@ func EncodeManifestList(s *Snapshot, manifests []Manifest) ([]byte, error) {
 	if s.Parent != nil {
 		header["parent-snapshot-id"] = fmt.Append(nil, *s.Parent)
 	}
+	for key, value := range properties {
+		header[key] = []byte(value)
+	}
 	return encodeAvro(listSchema, records, header)
+}
+
+// ListProperty returns a property in the header of a manifest list, or the empty string.
+func ListProperty(b []byte, key string) (string, error) {
+	r, err := ocf.NewReader(bytes.NewReader(b), ocf.WithSchemaOpts(avro.WithLaxNames(nil)))
+	if err != nil {
+		return "", err
+	}
+	return string(r.Metadata()[key]), r.Close()
 }
 
 // DecodeManifestList is the reverse of EncodeManifestList.

@@ -25,6 +25,11 @@ import (
 // the snapshot's summary, which follows a rollback.
 const CheckpointKey = "troupe.checkpoint"
 
+// InManifestList, in a summary, says that the checkpoint is in the header of the snapshot's manifest list. Otherwise
+// the metadata file would repeat all offsets for each snapshot. It is not JSON, so that a writer of an earlier release
+// stops instead of using the checkpoint of an earlier snapshot.
+const InManifestList = "manifest-list"
+
 // Position is how far the table has a partition.
 type Position struct {
 	Next int64 `json:"next"`
@@ -104,14 +109,22 @@ func (c Checkpoint) Encode() string {
 // ErrPositionLost means that the table's rows are not those of any checkpoint that it has.
 var ErrPositionLost = errors.New("the table was replaced, or rolled back to a snapshot whose offsets have expired")
 
-// CheckpointOf returns the checkpoint that describes the main branch.
-func CheckpointOf(m *format.Metadata) (latest Checkpoint, err error) {
+// CheckpointOf returns the checkpoint that describes the main branch. fromList returns CheckpointKey in the header of a
+// manifest list, and is called only after a rollback.
+func CheckpointOf(m *format.Metadata, fromList func(path string) (string, error)) (latest Checkpoint, err error) {
 	if err := json.Unmarshal([]byte(m.Properties[CheckpointKey]), &latest); err != nil {
 		return latest, fmt.Errorf("the table property %s is missing or invalid: %w", CheckpointKey, err)
 	}
 	ancestors := m.Ancestors(m.SnapshotID)
 	for _, s := range ancestors {
 		if text, ok := s.Summary[CheckpointKey]; ok {
+			if text == InManifestList && s.ID == latest.Snapshot {
+				return latest, nil
+			} else if text == InManifestList {
+				if text, err = fromList(s.ManifestList); err != nil {
+					return latest, err
+				}
+			}
 			var c Checkpoint
 			if err := json.Unmarshal([]byte(text), &c); err != nil {
 				return c, fmt.Errorf("snapshot %d has an invalid %s: %w", s.ID, CheckpointKey, err)

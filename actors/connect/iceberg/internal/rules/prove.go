@@ -33,7 +33,8 @@ func ProveChange(m *format.Metadata, before Checkpoint, change format.Change) er
 	switch parent := cmp.Or(s.Parent, new(int64(-1))); {
 	case *parent != m.SnapshotID || s.Sequence != m.LastSequence+1:
 		return fmt.Errorf("the snapshot does not follow snapshot %d", m.SnapshotID)
-	case err != nil || s.Summary[CheckpointKey] != text || after.Snapshot != s.ID || after.Sequence != s.Sequence:
+	case err != nil, after.Snapshot != s.ID, after.Sequence != s.Sequence,
+		s.Summary[CheckpointKey] != text && s.Summary[CheckpointKey] != InManifestList:
 		return errors.New("the checkpoint is not that of the snapshot")
 	case after.Floor < before.Floor:
 		return fmt.Errorf("the floor falls from %d to %d", before.Floor, after.Floor)

@@ -24,7 +24,7 @@ type model struct {
 }
 
 func (m *model) checkpoint(t *rapid.T) Checkpoint {
-	c, err := CheckpointOf(m.Metadata)
+	c, err := CheckpointOf(m.Metadata, nil)
 	m.lost = err != nil || c.Warnings != nil
 	if m.lost && !m.rolledBack {
 		t.Fatalf("without a rollback: %v, %q", err, c.Warnings)

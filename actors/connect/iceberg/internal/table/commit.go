@@ -162,10 +162,6 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	if err != nil {
 		return format.Change{}, err
 	}
-	list, err := format.EncodeManifestList(s, append(manifests, kept...))
-	if err == nil {
-		err = t.config.Files.Write(ctx, s.ManifestList, list)
-	}
 	expired, floor := rules.Expire(t.Metadata, t.config.Retention, now)
 	checkpoint := e.Checkpoint
 	checkpoint.Sequence, checkpoint.Floor = s.Sequence, max(checkpoint.Floor, floor)
@@ -173,6 +169,14 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	checkpoint.Snapshot = id
 	properties := map[string]string{rules.CheckpointKey: checkpoint.Encode()}
 	maps.Copy(s.Summary, properties)
+	var header map[string]string
+	if t.config.ShortSummaries != nil && t.config.ShortSummaries(ctx) {
+		header, s.Summary[rules.CheckpointKey] = properties, rules.InManifestList
+	}
+	list, err := format.EncodeManifestList(s, append(manifests, kept...), header)
+	if err == nil {
+		err = t.config.Files.Write(ctx, s.ManifestList, list)
+	}
 	return format.Change{Snapshot: s, Expired: expired, Properties: properties}, err
 }
 

@@ -28,6 +28,8 @@ type Config struct {
 	Target    int64 // bytes of a data file
 	// Vanished is the error of Refresh when the table no longer exists. nil stands for rules.ErrFenced.
 	Vanished error
+	// ShortSummaries reports whether a new snapshot may use rules.InManifestList. nil means no.
+	ShortSummaries func(context.Context) bool
 }
 
 // Table is the latest version of a table that has been loaded.
@@ -74,7 +76,23 @@ func (t *Table) LatestCheckpoint(ctx context.Context) (rules.Checkpoint, error) 
 	if err != nil {
 		return rules.Checkpoint{}, err
 	}
-	return rules.CheckpointOf(v.Metadata)
+	return t.checkpointOf(ctx, v.Metadata)
+}
+
+func (t *Table) checkpointOf(ctx context.Context, m *format.Metadata) (rules.Checkpoint, error) {
+	return rules.CheckpointOf(m, func(list string) (string, error) {
+		b, err := t.config.Files.Read(ctx, list)
+		if err != nil {
+			return "", err
+		}
+		text, err := format.ListProperty(b, rules.CheckpointKey)
+		if err != nil {
+			return "", fmt.Errorf("manifest list %s: %w", list, err)
+		} else if text == "" {
+			return "", rules.ErrPositionLost
+		}
+		return text, nil
+	})
 }
 
 func (t *Table) load(ctx context.Context) (catalog.Version, error) {
@@ -94,7 +112,7 @@ func (t *Table) adopt(ctx context.Context, v catalog.Version) error {
 			return err
 		}
 	}
-	checkpoint, err := rules.CheckpointOf(v.Metadata)
+	checkpoint, err := t.checkpointOf(ctx, v.Metadata)
 	if err != nil {
 		return err
 	}
