@@ -52,6 +52,9 @@ var icebergTopicKeys = []Key{
 		Doc:      "Milliseconds between commits of new records to the table."},
 	{Name: "iceberg.snapshot.retention.ms", Type: Long, Default: "21600000", Valid: atLeast(1000), Enforced: true,
 		Doc: "Milliseconds for which earlier snapshots of the table stay readable."},
+	{Name: "iceberg.erasure.lag.ms", Type: Long, Default: "-2", Valid: atLeast(-2), Enforced: true,
+		Doc: "Milliseconds for which a deleted or replaced row may stay in any file of the table; -1 is no limit, and " +
+			"-2 is 7 days or a shorter max.compaction.lag.ms, but at least twice the snapshot retention."},
 	{Name: "iceberg.target.file.bytes", Type: Int, Default: "33554432", Valid: between(65536, 1024*mib), Enforced: true,
 		Doc: "Target size of the table's data files, in bytes."},
 	{Name: "iceberg.on.data.loss", Type: String, Default: "stop", Valid: oneOf("stop", "continue"), Enforced: true,
@@ -134,13 +137,15 @@ func (b *Broker) HasIceberg() bool {
 	return b.HasRemoteStorage() || b.String(IcebergURL) != "" || b.String(IcebergRESTURL) != ""
 }
 
-// TableSettings returns the values in force of a topic's iceberg.* settings, cleanup.policy and delete.retention.ms.
+// TableSettings returns the values in force of a topic's iceberg.* settings, and of those about its compaction.
 // They are trimmed, and iceberg.table.name is never empty.
 func (b *Broker) TableSettings(topic string, settings []protocol.ConfigEntry) map[string]string {
 	r := resolver{values: b.values, overrides: settings}
 	out := map[string]string{
 		"cleanup.policy":      strings.Join(r.list("cleanup.policy"), ","),
 		"delete.retention.ms": r.text("delete.retention.ms"),
+
+		"max.compaction.lag.ms": r.text("max.compaction.lag.ms"),
 	}
 	for i := range icebergTopicKeys {
 		out[icebergTopicKeys[i].Name] = r.text(icebergTopicKeys[i].Name)

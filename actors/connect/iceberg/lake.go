@@ -64,6 +64,7 @@ type Lake struct {
 	registry           *sr.Client // nil without one
 	schemas            *codec.Codec
 	signing            *awsauth.Provider // nil without SigV4
+	now                func() int64      // for maintenance; nil except in tests
 	buffered           atomic.Int64      // bytes of the rows of all tables that are in memory
 }
 

@@ -45,6 +45,7 @@ type writer struct {
 	upserts *upserts // nil in append mode
 	dead    deadLetters
 	batch   batch
+	erasure erasure
 
 	commits, failures int64
 	maintenanceError  error
@@ -165,7 +166,7 @@ func (w *writer) checkTopic(ctx context.Context) error {
 func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table, error) {
 	c := table.Config{
 		Catalog: w.lake.catalog, Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
-		Target: w.task.Config.Int("iceberg.target.file.bytes"), ShortSummaries: w.hasShortSummaries,
+		Target: w.task.Config.Int("iceberg.target.file.bytes"), ShortSummaries: w.hasShortSummaries, Now: w.lake.now,
 	}
 	if name == w.name { // a new one would lack what the topic has deleted, and the cause may be an unmounted volume
 		c.Vanished = connect.Retriable(fmt.Errorf("the table %s has disappeared: put it back, or turn iceberg.enable "+
@@ -384,6 +385,9 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings)
 	if warning := w.lake.warning(); warning != "" {
 		s.Warnings = append(s.Warnings, warning)
+	}
+	if w.erasure.warning != "" {
+		s.Warnings = append(s.Warnings, w.erasure.warning)
 	}
 	if errors.Is(w.maintenanceError, fs.ErrNotExist) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("a file of the table is missing (%v): restore it, or %s",

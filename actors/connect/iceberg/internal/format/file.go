@@ -3,6 +3,7 @@ package format
 import (
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strconv"
 	"unicode/utf8"
@@ -78,6 +79,16 @@ func Metrics(stats map[int]ColumnStats, order []int) map[string]any {
 	metrics := map[string]any{}
 	for name, list := range lists {
 		metrics[name] = list
+	}
+	return metrics
+}
+
+// WithoutValues returns the metrics of a file without anything that is taken from the table's rows.
+func WithoutValues(f File) map[string]any {
+	metrics := maps.Clone(f.Metrics)
+	if f.Content != PositionDeletes {
+		delete(metrics, "lower_bounds")
+		delete(metrics, "upper_bounds")
 	}
 	return metrics
 }

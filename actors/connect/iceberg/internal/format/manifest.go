@@ -41,6 +41,7 @@ type Manifest struct {
 	Sequence   int64
 	SnapshotID int64
 	Live       int // files that are not Deleted
+	Deleted    int
 
 	record object // as it is in the list
 }
@@ -256,7 +257,8 @@ func manifestOf(r object) Manifest {
 		Path: get(r, "manifest_path", ""), SpecID: int(get(r, "partition_spec_id", int32(0))),
 		Content: Content(get(r, "content", int32(0))), Sequence: get(r, "sequence_number", int64(0)),
 		SnapshotID: get(r, "added_snapshot_id", int64(0)), record: r,
-		Live: int(get(r, "added_files_count", int32(0)) + get(r, "existing_files_count", int32(0))),
+		Live:    int(get(r, "added_files_count", int32(0)) + get(r, "existing_files_count", int32(0))),
+		Deleted: int(get(r, "deleted_files_count", int32(0))),
 	}
 }
 

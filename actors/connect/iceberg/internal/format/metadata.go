@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // MainBranch is the ref that readers see by default.
@@ -162,6 +163,14 @@ func (m *Metadata) Schema() *Schema {
 
 // Spec returns the spec of new files.
 func (m *Metadata) Spec() *Spec { return first(m.Specs, func(s Spec) bool { return s.ID == m.SpecID }) }
+
+// PartitionsByValue reports whether the partitions of a spec have the values of a column, or their beginnings.
+func (m *Metadata) PartitionsByValue(specID int) bool {
+	spec := first(m.Specs, func(s Spec) bool { return s.ID == specID })
+	return spec != nil && slices.ContainsFunc(spec.Fields, func(f PartitionField) bool {
+		return f.Transform == "identity" || strings.HasPrefix(f.Transform, "truncate")
+	})
+}
 
 // Snapshot returns a snapshot, or nil.
 func (m *Metadata) Snapshot(id int64) *Snapshot {

@@ -79,3 +79,15 @@ func sizeOf(files []Candidate) (total int64) {
 	}
 	return total
 }
+
+// PlanRewrite returns a group for each of the first files, within the bounds of PlanCompaction.
+func PlanRewrite(files []Candidate, target int64) (groups [][]Candidate) {
+	var bytes int64
+	for i, f := range files[:min(len(files), inputsMax)] {
+		if bytes += f.Size; i > 0 && bytes > target {
+			break
+		}
+		groups = append(groups, files[i:i+1])
+	}
+	return groups
+}

@@ -75,8 +75,7 @@ func Expire(m *format.Metadata, r Retention, now int64) (expired []int64, floor 
 	if !MayDelete(m) {
 		return nil, 0
 	}
-	least, _ := strconv.Atoi(m.Properties["history.expire.min-snapshots-to-keep"])
-	least = max(least, m.Refs[format.MainBranch].MinSnapshots)
+	least := snapshotsMin(m)
 	for i, s := range m.Ancestors(m.SnapshotID) {
 		if i+1 >= least && (s.Time <= now-r.Age || r.CountMax > 0 && i+2 >= r.CountMax) {
 			floor = s.Sequence
@@ -100,16 +99,11 @@ func Expire(m *format.Metadata, r Retention, now int64) (expired []int64, floor 
 	return expired, floor
 }
 
+func snapshotsMin(m *format.Metadata) int {
+	least, _ := strconv.Atoi(m.Properties["history.expire.min-snapshots-to-keep"])
+	return max(least, m.Refs[format.MainBranch].MinSnapshots)
+}
+
 // ExpiryKey marks the summary of a snapshot that only expires others. The floor can rise only with a new snapshot,
 // because a REST catalog compares nothing else.
 const ExpiryKey = "troupe.expiry"
-
-// NeedsExpiry reports whether a table without new records needs such a snapshot. One is enough.
-func NeedsExpiry(m *format.Metadata, r Retention, now int64) bool {
-	s := m.Current()
-	if s == nil || s.Time > now-r.Age || s.Summary[ExpiryKey] != "" {
-		return false
-	}
-	expired, _ := Expire(m, r, now)
-	return len(expired) > 0
-}

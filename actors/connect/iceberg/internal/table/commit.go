@@ -36,6 +36,8 @@ type Edit struct {
 	Removed    map[string]bool // by path; the delete files of a data file go with it
 	Rewrite    bool            // the rows stay the same
 	Summary    map[string]string
+
+	deletions map[string]deletion // by the path of the data file
 }
 
 // NewSnapshotID returns a random ID for Commit.
@@ -85,6 +87,9 @@ func (t *Table) Commit(ctx context.Context, id int64, plan func() (*Edit, error)
 		}
 		e, err := plan()
 		if e == nil || err != nil {
+			return err
+		}
+		if e, err = t.withDeleteFiles(ctx, *e); err != nil {
 			return err
 		}
 		for _, f := range e.Added {
@@ -140,7 +145,7 @@ func (t *Table) CheckStored(ctx context.Context, files []*NewFile) error {
 
 // snapshot writes the manifests of an edit.
 func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change, error) {
-	now := time.Now().UnixMilli()
+	now := t.now()
 	s := &format.Snapshot{
 		ID: id, Sequence: t.LastSequence + 1, Time: max(now, t.Updated), SchemaID: new(t.SchemaID),
 		ManifestList: t.directory(metadataDirectory) + "/" + rules.ListName(t.Metadata, id, random()),
@@ -148,8 +153,7 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	if t.Current() != nil {
 		s.Parent = new(t.SnapshotID)
 	}
-	removed := t.deletes.with(e.Removed, t.Data)
-	kept, entries, err := t.unpack(ctx, s, removed)
+	kept, entries, err := t.unpack(ctx, s, e)
 	if err != nil {
 		return format.Change{}, err
 	}
@@ -165,7 +169,7 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	expired, floor := rules.Expire(t.Metadata, t.config.Retention, now)
 	checkpoint := e.Checkpoint
 	checkpoint.Sequence, checkpoint.Floor = s.Sequence, max(checkpoint.Floor, floor)
-	s.Summary, checkpoint.Rows = t.summary(e, removed)
+	s.Summary, checkpoint.Rows = t.summary(e)
 	checkpoint.Snapshot = id
 	properties := map[string]string{rules.CheckpointKey: checkpoint.Encode()}
 	maps.Copy(s.Summary, properties)
@@ -180,8 +184,9 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	return format.Change{Snapshot: s, Expired: expired, Properties: properties}, err
 }
 
-// unpack returns the manifests that stay as they are, and the entries of those that lose files or are merged.
-func (t *Table) unpack(ctx context.Context, s *format.Snapshot, removed map[string]bool,
+// unpack returns the manifests that stay as they are, and the entries of those that lose files or are merged. The
+// entry of a removed file has no bounds, which are values of deleted rows. A rewrite drops earlier such entries.
+func (t *Table) unpack(ctx context.Context, s *format.Snapshot, edit *Edit,
 ) (kept []format.Manifest, entries []format.Entry, _ error) {
 	type kind struct {
 		content format.Content
@@ -194,7 +199,8 @@ func (t *Table) unpack(ctx context.Context, s *format.Snapshot, removed map[stri
 		}
 	}
 	for _, m := range t.manifests {
-		loses := slices.ContainsFunc(t.entries[m.Path], func(f format.File) bool { return removed[f.Path] })
+		loses := slices.ContainsFunc(t.entries[m.Path], func(f format.File) bool { return edit.Removed[f.Path] })
+		loses = loses || edit.Rewrite && m.Deleted > 0
 		if m.Live == 0 {
 			continue
 		} else if !loses && (m.Live >= manifestFiles/2 || small[kind{m.Content, m.SpecID}] < manifestsMergeMin) {
@@ -207,8 +213,9 @@ func (t *Table) unpack(ctx context.Context, s *format.Snapshot, removed map[stri
 		}
 		for _, e := range read {
 			e.Status = format.Existing
-			if removed[e.Path] {
+			if edit.Removed[e.Path] {
 				e.Status, e.SnapshotID = format.Deleted, s.ID
+				e.Metrics = format.WithoutValues(e.File)
 			}
 			entries = append(entries, e)
 		}
@@ -216,10 +223,18 @@ func (t *Table) unpack(ctx context.Context, s *format.Snapshot, removed map[stri
 	return kept, entries, nil
 }
 
-// pack writes entries as manifests of one spec and content each, oldest files first.
+// pack writes entries as manifests of one spec and content each, oldest files first. Removed files whose
+// partitions have values of rows get manifests of their own, which the next snapshot drops.
 func (t *Table) pack(ctx context.Context, s *format.Snapshot, entries []format.Entry) ([]format.Manifest, error) {
+	apart := func(e format.Entry) format.Status {
+		if e.Status == format.Deleted && t.PartitionsByValue(e.SpecID) {
+			return format.Deleted
+		}
+		return format.Existing
+	}
 	order := func(a, b format.Entry) int {
-		return cmp.Or(cmp.Compare(a.SpecID, b.SpecID), cmp.Compare(min(a.Content, 1), min(b.Content, 1)))
+		return cmp.Or(cmp.Compare(a.SpecID, b.SpecID), cmp.Compare(min(a.Content, 1), min(b.Content, 1)),
+			cmp.Compare(apart(a), apart(b)))
 	}
 	slices.SortStableFunc(entries, func(a, b format.Entry) int {
 		return cmp.Or(order(a, b), cmp.Compare(a.Sequence, b.Sequence))
@@ -243,7 +258,7 @@ func (t *Table) pack(ctx context.Context, s *format.Snapshot, entries []format.E
 }
 
 // summary has the counts that Iceberg's Java library writes. Some engines require the totals.
-func (t *Table) summary(e *Edit, removed map[string]bool) (_ map[string]string, liveRows int64) {
+func (t *Table) summary(e *Edit) (_ map[string]string, liveRows int64) {
 	counts := map[string]int64{
 		"total-data-files": 0, "total-delete-files": 0, "total-records": 0, "total-files-size": 0,
 		"total-position-deletes": 0, "total-equality-deletes": 0,
@@ -262,7 +277,7 @@ func (t *Table) summary(e *Edit, removed map[string]bool) (_ map[string]string, 
 	}
 	for _, files := range t.entries {
 		for i := range files {
-			if removed[files[i].Path] {
+			if e.Removed[files[i].Path] {
 				count("removed", &files[i])
 			} else {
 				count("total", &files[i])

@@ -3,34 +3,65 @@ package table
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 )
 
 // ErrEqualityDeletes means that it is unknown which rows are deleted.
 var ErrEqualityDeletes = errors.New("another engine has added equality deletes: have it rewrite the table's data files")
 
-// deletes are the delete files of a snapshot. The writer keeps one for each data file, and replaces it to delete more
-// rows. Other engines may write one for several data files.
+// deletes are the delete files of a snapshot. The writer keeps the deleted rows of a data file in one delete file, and
+// replaces that to delete more. It may share it among data files: see withDeleteFiles.
 type deletes struct {
-	byTarget  map[string][]format.File // by Target, which may be empty
+	byTarget  map[string][]format.File // by data file; those of other engines for several are under the empty string
 	equality  []format.File
-	positions map[string]map[string][]int64 // that have been read, by delete file and data file
+	shares    map[string]map[string]int64   // the rows of the writer's shared delete files, by delete and data file
+	positions map[string]map[string][]int64 // that have been read, likewise
 }
 
-func (d *deletes) reset(files []format.File) {
-	read := d.positions
-	*d = deletes{byTarget: map[string][]format.File{}, positions: map[string]map[string][]int64{}}
-	for _, f := range files {
-		if f.Content == format.EqualityDeletes {
-			d.equality = append(d.equality, f)
-			continue
+func isShared(f format.File) bool {
+	return f.Content == format.PositionDeletes && f.Target == "" && rules.IsOwn(f.Path)
+}
+
+// readShares returns deletes.shares for the files of a snapshot.
+func (t *Table) readShares(ctx context.Context, entries map[string][]format.File,
+) (map[string]map[string]int64, error) {
+	shares := map[string]map[string]int64{}
+	for _, files := range entries {
+		for _, f := range files {
+			if known := t.deletes.shares[f.Path]; known != nil {
+				shares[f.Path] = known
+			} else if isShared(f) {
+				positions, err := t.readDeletes(ctx, f)
+				if err != nil {
+					return nil, err
+				}
+				shares[f.Path] = map[string]int64{}
+				for target := range positions {
+					shares[f.Path][target] = int64(len(positions[target]))
+				}
+			}
 		}
-		d.byTarget[f.Target] = append(d.byTarget[f.Target], f)
+	}
+	return shares, nil
+}
+
+func (d *deletes) reset(files []format.File, shares map[string]map[string]int64) {
+	read := d.positions
+	*d = deletes{byTarget: map[string][]format.File{}, shares: shares, positions: map[string]map[string][]int64{}}
+	for _, f := range files {
+		switch {
+		case f.Content == format.EqualityDeletes:
+			d.equality = append(d.equality, f)
+		case isShared(f):
+			for target := range shares[f.Path] {
+				d.byTarget[target] = append(d.byTarget[target], f)
+			}
+		default:
+			d.byTarget[f.Target] = append(d.byTarget[f.Target], f)
+		}
 		if read[f.Path] != nil {
 			d.positions[f.Path] = read[f.Path]
 		}
@@ -39,26 +70,13 @@ func (d *deletes) reset(files []format.File) {
 
 func (d *deletes) count(data format.File) (rows int64) {
 	for _, f := range d.byTarget[data.Path] {
-		rows += f.Records
-	}
-	return min(rows, data.Records)
-}
-
-// with returns removed and the delete files whose data file is removed or already gone.
-func (d *deletes) with(removed map[string]bool, data []format.File) map[string]bool {
-	all, live := map[string]bool{}, map[string]bool{"": true}
-	maps.Copy(all, removed)
-	for _, f := range data {
-		live[f.Path] = !removed[f.Path]
-	}
-	for target, files := range d.byTarget {
-		for _, f := range files {
-			if !live[target] {
-				all[f.Path] = true
-			}
+		if f.Target == "" {
+			rows += d.shares[f.Path][data.Path]
+		} else {
+			rows += f.Records
 		}
 	}
-	return all
+	return min(rows, data.Records)
 }
 
 // of returns the position delete files that may apply to a data file.
@@ -112,38 +130,4 @@ func (t *Table) readDeletes(ctx context.Context, f format.File) (map[string][]in
 		return nil, err
 	}
 	return all, nil
-}
-
-var deleteSchema = columns.FileSchema([]format.Field{
-	{ID: format.DeletePathID, Name: "file_path", Required: true, Type: format.Type{Kind: format.String}},
-	{ID: format.DeletePositionID, Name: "pos", Required: true, Type: format.Type{Kind: format.Long}},
-})
-
-// Delete adds to an edit that exactly the rows at some positions of a data file are deleted. They are distinct, and
-// include those of Deleted.
-func (t *Table) Delete(e *Edit, data format.File, positions []int64) error {
-	if int64(len(positions)) == data.Records {
-		e.Removed[data.Path] = true
-		e.Added = slices.DeleteFunc(e.Added, func(f *NewFile) bool { return f.Path == data.Path })
-		return nil
-	}
-	for _, f := range t.deletes.byTarget[data.Path] {
-		e.Removed[f.Path] = true
-	}
-	data.Content = format.PositionDeletes
-	out, err := NewOutput(deleteSchema, data)
-	slices.Sort(positions)
-	var path any = data.Path
-	for i := 0; i < len(positions) && err == nil; i++ {
-		err = out.Write(&connect.Struct{Values: []any{path, positions[i]}})
-	}
-	if err != nil {
-		return err
-	}
-	f, err := out.Finish(t, t)
-	if err == nil {
-		f.Metrics["referenced_data_file"] = data.Path
-		e.Added = append(e.Added, f)
-	}
-	return err
 }

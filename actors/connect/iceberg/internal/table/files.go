@@ -107,12 +107,16 @@ func (o *Output) Size() int64 { return o.writer.Size() }
 
 // Finish names the file for t. It is committed to governor, or handed on by that.
 func (o *Output) Finish(t, governor *Table) (*NewFile, error) {
+	return o.finish(t, governor, t.now())
+}
+
+func (o *Output) finish(t, governor *Table, date int64) (*NewFile, error) {
 	content, written, err := o.writer.Finish()
 	if err != nil {
 		return nil, err
 	}
 	f := &NewFile{File: o.file, content: content}
-	f.Path = t.directory(dataDirectory) + "/" + rules.DataName(governor.Metadata, random()+random())
+	f.Path = t.directory(dataDirectory) + "/" + rules.DataName(governor.Metadata, rules.Dated(random()+random(), date))
 	f.Size = int64(len(content))
 	stats := map[int]format.ColumnStats{}
 	for id, s := range written {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/invariant"
@@ -15,77 +15,128 @@ import (
 // Compact rewrites small files, and files with many deleted rows, in one bounded commit. idle says that the table gets
 // no records.
 func (t *Table) Compact(ctx context.Context, idle bool) error {
-	byPath := map[string]format.File{}
-	var candidates []rules.Candidate
+	// The files of other engines have the size and the order that their operator wants.
+	candidates := t.candidates(func(f format.File) bool { return rules.IsOwn(f.Path) || t.deletes.count(f) > 0 })
+	_, err := t.replace(ctx, rules.PlanCompaction(candidates, t.config.Target, t.LastSequence, idle))
+	return err
+}
+
+func (t *Table) candidates(wanted func(format.File) bool) (all []rules.Candidate) {
 	for _, f := range t.Data {
-		// The files of other engines have the size and the order that their operator wants.
-		if deleted := t.deletes.count(f); f.Format == parquetFormat && (deleted > 0 || rules.IsOwn(f.Path)) {
-			byPath[f.Path] = f
-			candidates = append(candidates, rules.Candidate{
-				Path: f.Path, Partition: f.PartitionKey(), Size: f.Size, Records: f.Records, Deleted: deleted,
-				Sequence: f.Sequence,
+		if f.Format == parquetFormat && wanted(f) {
+			all = append(all, rules.Candidate{
+				Path: f.Path, Partition: f.PartitionKey(), Size: t.fullness(f.Size, f.Records), Records: f.Records,
+				Deleted: t.deletes.count(f), Sequence: f.Sequence,
 			})
 		}
 	}
+	return all
+}
+
+// fullness is the size of a file, but at least the same share of the target as its rows are of RowsMax.
+func (t *Table) fullness(size, rows int64) int64 {
+	if t.RowsMax == 0 {
+		return size
+	}
+	return max(size, rows*t.config.Target/t.RowsMax)
+}
+
+// replace rewrites each group of files, and reports whether it has committed that.
+func (t *Table) replace(ctx context.Context, groups [][]rules.Candidate) (done bool, _ error) {
+	if groups == nil {
+		return false, nil
+	}
+	byPath := map[string]format.File{}
+	for _, f := range t.Data {
+		byPath[f.Path] = f
+	}
 	edit, deleted := &Edit{Rewrite: true, Removed: map[string]bool{}}, map[string][]int64{}
-	for _, group := range rules.PlanCompaction(candidates, t.config.Target, t.LastSequence, idle) {
+	for _, group := range groups {
 		var inputs []format.File
 		for _, c := range group {
 			inputs, edit.Removed[c.Path] = append(inputs, byPath[c.Path]), true
 		}
-		f, err := t.rewrite(ctx, inputs, deleted)
+		files, err := t.rewrite(ctx, inputs, deleted)
 		if err != nil {
-			return err
-		} else if f.Records > 0 {
-			edit.Added = append(edit.Added, f)
+			return false, err
 		}
+		edit.Added = append(edit.Added, files...)
 	}
-	if len(edit.Removed) == 0 {
-		return nil
-	}
-	schemaID := t.SchemaID
-	return t.Commit(ctx, NewSnapshotID(), func() (*Edit, error) {
+	schemaID, id := t.SchemaID, NewSnapshotID()
+	err := t.Commit(ctx, id, func() (*Edit, error) {
 		if same, err := t.unchanged(ctx, deleted); !same || t.SchemaID != schemaID {
 			return nil, err // the next compaction starts over
 		}
 		edit.Checkpoint = t.Checkpoint
 		return edit, nil
 	})
+	return t.Snapshot(id) != nil, err
 }
 
-// rewrite copies the live rows of files of one partition, and notes which it has left out.
-func (t *Table) rewrite(ctx context.Context, inputs []format.File, deleted map[string][]int64) (*NewFile, error) {
+// rewrite copies the live rows of files of one partition, and notes which it has left out. A file that is far above the
+// target becomes several, each of which is stored before the next begins.
+func (t *Table) rewrite(ctx context.Context, inputs []format.File, deleted map[string][]int64,
+) (files []*NewFile, _ error) {
 	layout, err := t.Layout()
 	if err != nil {
 		return nil, err
 	}
-	out, err := NewOutput(layout.Row, inputs[0])
-	if err != nil {
-		return nil, err
+	var out *Output
+	finish := func() error {
+		f, err := out.Finish(t, t)
+		if err != nil {
+			return err
+		}
+		out, files = nil, append(files, f)
+		return t.Upload(ctx, files)
+	}
+	split := t.fullness(inputs[0].Size, inputs[0].Records) > t.config.Target/4*5
+	write := func(row *connect.Struct) (err error) {
+		if out == nil {
+			if out, err = NewOutput(layout.Row, inputs[0]); err != nil {
+				return err
+			}
+		}
+		if err := out.Write(row); err != nil {
+			return err
+		} else if split && t.fullness(out.Size(), out.file.Records) >= t.config.Target {
+			return finish()
+		}
+		return nil
 	}
 	for _, f := range inputs {
-		deleted[f.Path], err = t.Deleted(ctx, f)
-		if err != nil {
+		if deleted[f.Path], err = t.Deleted(ctx, f); err != nil {
 			return nil, err
-		}
-		in, err := t.NewInput(ctx, f.Path, layout)
-		if err != nil {
+		} else if err := t.eachRow(ctx, f, layout, deleted[f.Path], write); err != nil {
 			return nil, err
-		}
-		for position := range f.Records {
-			if _, gone := slices.BinarySearch(deleted[f.Path], position); gone {
-				continue
-			}
-			row, err := in.Read(position)
-			if err == nil {
-				err = out.Write(row)
-			}
-			if err != nil {
-				return nil, err
-			}
 		}
 	}
-	return out.Finish(t, t)
+	if out != nil {
+		err = finish()
+	}
+	return files, err
+}
+
+// eachRow visits the rows of a file, apart from those at some sorted positions.
+func (t *Table) eachRow(ctx context.Context, f format.File, l *Layout, skipped []int64,
+	visit func(*connect.Struct) error,
+) error {
+	in, err := t.NewInput(ctx, f.Path, l)
+	if err != nil {
+		return err
+	}
+	for position := range f.Records {
+		if _, gone := slices.BinarySearch(skipped, position); gone {
+			continue
+		}
+		row, err := in.Read(position)
+		if err != nil {
+			return err
+		} else if err := visit(row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // unchanged reports whether the table still has these data files, with exactly these deleted rows.
@@ -104,7 +155,14 @@ func (t *Table) unchanged(ctx context.Context, deleted map[string][]int64) (bool
 
 // Expire removes old snapshots of a table that has no other commits, each of which does so.
 func (t *Table) Expire(ctx context.Context) error {
-	needed := func() bool { return rules.NeedsExpiry(t.Metadata, t.config.Retention, time.Now().UnixMilli()) }
+	return t.commitEmpty(ctx, map[string]string{rules.ExpiryKey: "true"}, func(now int64) bool {
+		return rules.NeedsIdleExpiry(t.Metadata, t.Checkpoint.Floor, t.config.Retention, now)
+	})
+}
+
+// commitEmpty adds a snapshot with the same files, if the latest version needs one.
+func (t *Table) commitEmpty(ctx context.Context, summary map[string]string, needs func(now int64) bool) error {
+	needed := func() bool { return needs(t.now()) }
 	if !needed() {
 		return nil
 	}
@@ -112,22 +170,29 @@ func (t *Table) Expire(ctx context.Context) error {
 		if !needed() {
 			return nil, nil
 		}
-		return &Edit{Checkpoint: t.Checkpoint, Rewrite: true, Summary: map[string]string{rules.ExpiryKey: "true"}}, nil
+		return &Edit{Checkpoint: t.Checkpoint, Rewrite: true, Summary: summary}, nil
 	})
 }
 
 // Floor returns the table's own.
 func (t *Table) Floor() rules.Floor { return rules.Floor{UUID: t.UUID, Sequence: t.Checkpoint.Floor} }
 
-// sweepsPerRetention bounds how often the table's directories are listed.
-const sweepsPerRetention = 4
+// sweepState changes whenever files may have become orphans.
+type sweepState struct {
+	floors int64
+	kept   int // snapshots below the floor
+}
 
 // Sweep deletes the files below the table's floor that no snapshot refers to. It does the same for another floor, if
 // the table had all the files that it will ever get under that before the last Refresh.
 func (t *Table) Sweep(ctx context.Context, other rules.Floor) error {
-	now, floors := time.Now().UnixMilli(), t.Checkpoint.Floor+other.Sequence
-	if floors == t.sweptAt || now-t.sweptTime < t.config.Retention.Age/sweepsPerRetention ||
-		!rules.MayDelete(t.Metadata) {
+	now, state := t.now(), sweepState{floors: t.Checkpoint.Floor + other.Sequence}
+	for _, s := range t.Snapshots {
+		if s.Sequence < t.Checkpoint.Floor {
+			state.kept++
+		}
+	}
+	if state == t.sweptAt || now-t.sweptTime < t.config.Retention.Idle() || !rules.MayDelete(t.Metadata) {
 		return nil
 	}
 	referenced, err := t.referenced(ctx)
@@ -149,7 +214,7 @@ func (t *Table) Sweep(ctx context.Context, other rules.Floor) error {
 			return err
 		}
 	}
-	t.sweptAt, t.sweptTime = floors, now
+	t.sweptAt, t.sweptTime = state, now
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -30,6 +31,8 @@ type Config struct {
 	Vanished error
 	// ShortSummaries reports whether a new snapshot may use rules.InManifestList. nil means no.
 	ShortSummaries func(context.Context) bool
+	// Now returns Unix milliseconds. nil stands for the system's clock.
+	Now func() int64
 }
 
 // Table is the latest version of a table that has been loaded.
@@ -38,14 +41,16 @@ type Table struct {
 	Checkpoint rules.Checkpoint
 	// Data are the data files of the current snapshot, without their metrics.
 	Data []format.File
+	// RowsMax bounds the rows of a file that maintenance writes, unless it is 0.
+	RowsMax int64
 
 	config    Config
 	list      string // the manifest list that Data is from
 	manifests []format.Manifest
 	entries   map[string][]format.File // by the path of a manifest in manifests
 	deletes   deletes
-	sweptAt   int64 // the floor at the last removal of orphans
-	sweptTime int64 // Unix milliseconds
+	sweptAt   sweepState // at the last removal of orphans
+	sweptTime int64      // Unix milliseconds
 }
 
 // Open loads a table. check sees its metadata before anything else is read. The error may be catalog.ErrNoTable.
@@ -129,14 +134,18 @@ func (t *Table) adopt(ctx context.Context, v catalog.Version) error {
 		if err != nil {
 			return err
 		}
+		shares, err := t.readShares(ctx, entries)
+		if err != nil {
+			return err
+		}
 		t.list, t.manifests, t.entries = list, manifests, entries
-		t.index()
+		t.index(shares)
 	}
 	t.Version, t.Checkpoint = v, checkpoint
 	return nil
 }
 
-func (t *Table) index() {
+func (t *Table) index(shares map[string]map[string]int64) {
 	var deleteFiles []format.File
 	t.Data = nil
 	for _, m := range t.manifests {
@@ -146,7 +155,7 @@ func (t *Table) index() {
 			deleteFiles = append(deleteFiles, t.entries[m.Path]...)
 		}
 	}
-	t.deletes.reset(deleteFiles)
+	t.deletes.reset(deleteFiles, shares)
 }
 
 func (t *Table) readList(ctx context.Context, path string) ([]format.Manifest, error) {
@@ -212,6 +221,13 @@ const (
 
 func (t *Table) directory(name string) string {
 	return strings.TrimSuffix(t.Location, "/") + "/" + name
+}
+
+func (t *Table) now() int64 {
+	if t.config.Now == nil {
+		return time.Now().UnixMilli()
+	}
+	return t.config.Now()
 }
 
 func random() string { return fmt.Sprintf("%012x", rand.Int64N(1<<48)) }
