@@ -40,10 +40,17 @@ var icebergTopicKeys = []Key{
 	{Name: "iceberg.mode", Type: String, Default: "auto", Valid: oneOf("auto", "append", "upsert"), Enforced: true,
 		Doc: "Whether the table has a row per record (append) or per key (upsert); auto is upsert for compacted " +
 			"topics and for Debezium events with a key."},
-	{Name: "iceberg.value.format", Type: String, Default: "auto", Valid: oneOf("auto", "schema", "string", "bytes"),
-		Enforced: true,
+	{Name: "iceberg.value.format", Type: String, Default: "auto", Enforced: true,
+		Valid: oneOf("auto", "schema", "string", "bytes", "json"),
 		Doc: "How record values become columns: by their registered schema, as one string or as bytes; auto " +
-			"detects the format."},
+			"detects a schema, and json also gives plain JSON typed columns."},
+	{Name: "iceberg.key.format", Type: String, Default: "auto", Valid: oneOf("auto", "json", "string", "bytes"),
+		Enforced: true,
+		Doc: "How record keys become the column _kafka_key_decoded: by their schema, as JSON or as text (json), " +
+			"only as text (string), or not at all (bytes); auto is json if iceberg.value.format is."},
+	{Name: "iceberg.json.max.columns", Type: Int, Default: "500", Valid: between(1, 4000), Enforced: true,
+		Doc: "Number of columns, nested ones included, beyond which the fields of JSON values go to the column " +
+			"_kafka_overflow."},
 	{Name: "iceberg.partition.by", Type: String, Default: partitioning.Default, Valid: partitionSpec, Enforced: true,
 		Doc: "Partitioning of the table: none, or a list such as day(created), bucket(16, id), region; " +
 			"unless it is set, a new table in upsert mode has none."},

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -46,6 +47,9 @@ func recordLevel(img *image.Image, record image.Record) (level int16, what strin
 			config.IsTiered([]protocol.ConfigEntry{{Key: r.Key, Value: r.Value, Null: r.Null}}) {
 			return image.LevelTiering, tieredStorage // earlier releases know the key, but fail on this value
 		}
+		if !r.Null && r.Key == "iceberg.value.format" && strings.TrimSpace(r.Value) == "json" {
+			return levelJSONTables, "iceberg.value.format=json" // earlier releases refuse this value
+		}
 		if !r.Null {
 			return settingLevel(r.Resource, r.Key), r.Key
 		}
@@ -84,6 +88,9 @@ func featureLevel(name string) int16 {
 	}
 	return image.LevelNext
 }
+
+// levelJSONTables brings typed columns for JSON and for keys in Iceberg tables.
+const levelJSONTables int16 = 5
 
 // addedSettings lists the dynamic settings that each level added. An earlier release would ignore them, refuse later
 // changes to the resource, or fail to start. A test fails for a new dynamic setting that is missing here.
@@ -132,6 +139,7 @@ var addedSettings = []struct {
 	}},
 	{image.LevelIceberg, protocol.ResourceBroker, []string{"log.iceberg.commit.interval.ms"}},
 	{image.LevelActiveStore, protocol.ResourceTopic, []string{"iceberg.claim.from"}},
+	{levelJSONTables, protocol.ResourceTopic, []string{"iceberg.key.format", "iceberg.json.max.columns"}},
 	{image.LevelPartialBackups, protocol.ResourceBroker, []string{config.BackupExclude, config.BackupDamage}},
 	{image.LevelDemotion, protocol.ResourceBroker, []string{
 		"auto.demotion.enable", "auto.demotion.slow.flush.ms", "auto.demotion.recovery.ms", config.StallTimeout,

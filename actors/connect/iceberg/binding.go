@@ -50,7 +50,10 @@ func (w *writer) project(ctx context.Context, v value, r *columns.Row) (*connect
 		}
 	}
 	row, err := project(r)
-	return row, unfit(err)
+	if err != nil {
+		return nil, unfit(err)
+	}
+	return row, w.addExtras(row, r)
 }
 
 // isBound reports whether the binding is to the table's current layout.

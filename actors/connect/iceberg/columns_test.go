@@ -57,13 +57,13 @@ func TestProtobufTypes(t *testing.T) {
 		"names":{"2":"y","1":"x"},"b":{},"any":7}`))
 	w.produce(0, "", encode(`{"at":"1969-12-31T23:59:59.999999007Z"}`))
 	w.produce(0, "", encode(`{"times":["1970-01-01T00:00:00.000000001Z"]}`))
-	w.produce(0, "", append(encode(`{}`), 0x78, 1))
+	w.produce(0, "", append(encode(`{}`), 0x0a, 0))
 	w.sync()
 	w.expectColumns("big:decimal(20, 0) unset:int at:timestamptz n:long names:map<key:int value:string> a:string " +
 		"b:struct<_empty:boolean> any:string times:list<element:timestamptz> at_nanos:int")
 	w.expect("18446744073709551615 null 1000002 0 [1,2]->[x,y] null {null} 7 [] null",
 		"0 null -1 null []->[] null null null [] 7")
-	w.expectDead("times: the timestamp has nanoseconds", "fields that its schema does not declare")
+	w.expectDead("times: the timestamp has nanoseconds", "does not have its declared type")
 }
 
 func TestJSONSchemaAndEmbeddedSchemas(t *testing.T) {
@@ -80,9 +80,9 @@ func TestJSONSchemaAndEmbeddedSchemas(t *testing.T) {
 	w.produce(0, "", embedded(id, `"id":4,"more":1`))
 	w.produce(0, "", append(embedded(id, `"id":5`), embedded(id, `"id":6`)...))
 	w.sync()
-	w.expectColumns("id:long x:double at:timestamptz")
-	w.expect("1 null null", "3 null 1")
-	w.expectDead("undeclared", "would be rounded", `does not declare the field "more"`, "follows the envelope")
+	w.expectColumns("id:long x:double at:timestamptz _kafka_overflow:string")
+	w.expect("1 null null", "2 null null", "null null null", "3 null 1")
+	w.expectDead(`does not declare the field "more"`, "follows the envelope")
 }
 
 func TestColumnsKeepTheirIDsThroughEvolution(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,6 +40,9 @@ const (
 	formatSetting = "iceberg.value.format"
 	partitionBy   = "iceberg.partition.by"
 	onDataLoss    = "iceberg.on.data.loss"
+
+	keyFormatSetting  = "iceberg.key.format"
+	columnsMaxSetting = "iceberg.json.max.columns"
 
 	auto, appendMode, upsertMode = "auto", "append", "upsert"
 
@@ -93,8 +97,13 @@ var tableSettings = connect.Settings{
 	{Name: modeSetting, Type: connect.Text, Default: auto, Valid: connect.OneOf(auto, appendMode, upsertMode),
 		Group: "Table", Importance: connect.High,
 		Doc: "A row per record (append) or per key (upsert); only append runs more than one task."},
-	{Name: formatSetting, Type: connect.Text, Default: auto, Valid: connect.OneOf(auto, "schema", "string", "bytes"),
-		Group: "Table", Doc: "How values that no converter has decoded become columns."},
+	{Name: formatSetting, Type: connect.Text, Default: auto, Group: "Table",
+		Valid: connect.OneOf(auto, bySchema, asText, asBytes, asJSON),
+		Doc:   "How values that no converter has decoded become columns; json gives plain JSON typed columns."},
+	{Name: keyFormatSetting, Type: connect.Text, Default: auto, Valid: connect.OneOf(auto, asJSON, asText, asBytes),
+		Group: "Table", Doc: "How keys become the column _kafka_key_decoded; auto decodes them if values are json."},
+	{Name: columnsMaxSetting, Type: connect.Int, Default: "500", Valid: columnsMaxRange, Group: "Table",
+		Doc: "Number of columns, nested ones included, beyond which the fields of JSON go to _kafka_overflow."},
 	{Name: partitionBy, Type: connect.Text, Group: "Table",
 		Valid: func(text string) error { _, err := partitioning.Parse(text); return err },
 		Doc: "Partitioning of the table: none, or a list such as day(created), bucket(16, id), region; by default " +
@@ -110,6 +119,14 @@ var tableSettings = connect.Settings{
 		Group: "Table", Doc: "Target size of data files."},
 	{Name: onDataLoss, Type: connect.Text, Default: "stop", Valid: connect.OneOf("stop", "continue"), Group: "Table",
 		Doc: "Whether to stop or continue when records are deleted from the topic before the table has them."},
+}
+
+// columnsMaxRange leaves room below the limit of a table's fields.
+func columnsMaxRange(value string) error {
+	if n, _ := strconv.Atoi(strings.TrimSpace(value)); n < 1 || n > 4000 {
+		return errors.New("it must be between 1 and 4000")
+	}
+	return nil
 }
 
 func matching(pattern string) func(string) error {

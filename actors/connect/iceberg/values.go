@@ -7,17 +7,14 @@ import (
 	"fmt"
 	"hash/crc32"
 	"log/slog"
-	"net/http"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/jsondoc"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
-	"github.com/troupe-broker/troupe/actors/connect/internal/jsonschema"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/actors/schema"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
@@ -28,6 +25,7 @@ const (
 	// formatKey is the table property with what iceberg.value.format=auto has found. It changes only to bySchema.
 	formatKey         = "troupe.value.format"
 	bySchema, asBytes = "schema", "bytes"
+	asText, asJSON    = "string", "json"
 	// probesMax bounds the schema IDs that are looked up in a minute for a table of bytes, whose values may merely look
 	// as if they had one.
 	probesMax = 100
@@ -59,6 +57,18 @@ type values struct {
 	probed      map[frame.ID]bool
 	probedAt    int64
 	log         *slog.Logger
+
+	format       string // iceberg.value.format
+	growth       columns.Growth
+	isTimeColumn func(path string) bool
+	attempt      attempt
+	document     jsondoc.Document
+	tree         treeCache
+	keys         keys
+	jsonSchemas  map[frame.ID]*jsonSchema // of values; nil for other types
+	latest       *jsonSchema              // of the topic, or nil
+	latestID     int
+	latestAt     int64
 }
 
 type reference struct {
@@ -66,7 +76,8 @@ type reference struct {
 	id      frame.ID
 }
 
-func newValues(lake *Lake, task connect.SinkTask, topic string) *values {
+func newValues(w *writer) *values {
+	lake, task, topic := w.lake, w.task, w.topic
 	plugin, _ := connect.Plugins{Converters: convert.All}.Converter("JsonConverter") // it exists, and these are valid
 	envelope, _ := plugin.New(plugin.Settings.Filled(connect.Config{
 		"replace.null.with.default": "false", "replace.missing.with.default": "true",
@@ -76,6 +87,8 @@ func newValues(lake *Lake, task connect.SinkTask, topic string) *values {
 		lake: lake, topic: topic, envelope: envelope, json: convert.PlainJSON(), probed: map[frame.ID]bool{},
 		decoders: map[reference]columns.Decoder{}, shapes: map[*connect.Schema]*columns.Shape{},
 		original: task.OriginalValue, transformed: task.Config.Text("transforms") != "", log: task.Log,
+		format: task.Config.Text(formatSetting), growth: growthOf(task.Config), isTimeColumn: w.isTimeColumn,
+		keys: newKeys(task.Config), jsonSchemas: map[frame.ID]*jsonSchema{},
 	}
 }
 
@@ -148,12 +161,15 @@ func (w *writer) valueOf(ctx context.Context, source *connect.Record, r *columns
 	if r.Value == nil {
 		return value{}, nil
 	}
-	kind := w.task.Config.Text(formatSetting)
+	kind := w.values.format
 	if kind == auto {
 		if kind = w.table.Properties[formatKey]; kind != bySchema {
 			var err error
 			if kind, err = w.detect(ctx, source, r); err == nil {
 				err = w.setProperty(ctx, formatKey, kind)
+			}
+			if err == nil && kind == asBytes {
+				err = w.notePlainJSON(ctx, r.Value)
 			}
 			if err != nil {
 				return value{}, err
@@ -164,8 +180,9 @@ func (w *writer) valueOf(ctx context.Context, source *connect.Record, r *columns
 	case asBytes:
 		return value{columns.Bytes, bytes.Clone(r.Value)}, nil
 	case bySchema:
-		v, err := w.values.decode(ctx, source.Value, r)
-		return v, unfit(err)
+		return w.schemaValue(ctx, source, r)
+	case asJSON:
+		return w.jsonValue(ctx, source, r)
 	}
 	return value{textShape, r.Value}, nil
 }
@@ -184,7 +201,7 @@ func (w *writer) detect(ctx context.Context, source *connect.Record, r *columns.
 		decoded, err := v.decode(ctx, source.Value, r)
 		if errors.Is(err, connect.ErrRetriable) {
 			return "", err
-		} else if err == nil && decoded.shape != nil &&
+		} else if decoded.shape != nil &&
 			(!framed || isConverted(source.Value) || decoded.shape.Kind == format.Struct) {
 			return bySchema, nil
 		} else if first && id.Number > 0 && (errors.Is(err, codec.ErrUnknownID) || errors.Is(err, errNoRegistry)) {
@@ -195,7 +212,7 @@ func (w *writer) detect(ctx context.Context, source *connect.Record, r *columns.
 		return asBytes, nil
 	}
 	_, err := v.lake.registry.SubjectVersions(ctx, v.topic+"-value")
-	if refused, ok := errors.AsType[*sr.ResponseError](err); ok && refused.StatusCode == http.StatusNotFound {
+	if isNotFound(err) {
 		v.probed[id] = framed
 		return asBytes, nil
 	} else if err != nil {
@@ -221,7 +238,8 @@ func isEnvelopeJSON(b []byte) bool {
 
 var errNoRegistry = errors.New("the value has a schema ID, and " + registryURL + " is not set")
 
-// decode returns a value by the schema that a converter has given it, or that it has.
+// decode returns a value by the schema that a converter has given it, or that it has. With a columns.Partial it returns
+// both the value and the error.
 func (v *values) decode(ctx context.Context, d connect.Data, r *columns.Row) (value, error) {
 	if isConverted(d) {
 		return v.converted(d)
@@ -249,7 +267,9 @@ func (v *values) parse(ctx context.Context, subject string, data, header []byte)
 		remember(v.decoders, reference{subject, id}, decode)
 	}
 	shape, decoded, err := decode(payload)
-	if err != nil {
+	if _, partial := errors.AsType[*columns.Partial](err); partial {
+		return value{shape, decoded}, err
+	} else if err != nil {
 		return value{}, fmt.Errorf("schema id %s: %w", id, err)
 	} else if decoded == nil {
 		return value{}, nil
@@ -273,18 +293,24 @@ func (v *values) converted(d connect.Data) (_ value, err error) {
 	return value{shape, d.Value}, nil
 }
 
-// resolve returns a decoder that fails if the schema is known and cannot be used.
-func (v *values) resolve(ctx context.Context, subject string, id frame.ID) (columns.Decoder, error) {
+func (v *values) resolveSchema(ctx context.Context, subject string, id frame.ID) (*codec.Schema, error) {
 	if v.lake.schemas == nil {
 		return nil, errNoRegistry
 	}
 	s, err := v.lake.schemas.Resolve(ctx, subject, id)
 	if errors.Is(err, codec.ErrRegistry) {
 		return nil, connect.Retriable(err)
-	} else if err != nil {
+	}
+	return s, err
+}
+
+// resolve returns a decoder that fails if the schema is known and cannot be used.
+func (v *values) resolve(ctx context.Context, subject string, id frame.ID) (columns.Decoder, error) {
+	s, err := v.resolveSchema(ctx, subject, id)
+	if err != nil {
 		return nil, err
 	}
-	decode, err := v.decoderOf(s)
+	decode, err := v.decoderOf(subject, s)
 	if err != nil {
 		return func([]byte) (*columns.Shape, any, error) { return nil, nil, err }, nil
 	}
@@ -304,24 +330,15 @@ func (v *values) protobufDecoder(s *schema.Schema) (columns.Decoder, error) {
 	}, err
 }
 
-func (v *values) decoderOf(s *codec.Schema) (columns.Decoder, error) {
+func (v *values) decoderOf(subject string, s *codec.Schema) (columns.Decoder, error) {
 	switch s.Type() {
 	case schema.Avro:
 		return columns.AvroDecoder(s.Schema)
 	case schema.Protobuf:
 		return v.protobufDecoder(s.Schema)
 	}
-	model, err := s.JSONModel(s.References)
-	if err != nil {
-		return nil, err
+	if subject == v.topic+"-key" {
+		return newJSONSchema(s, func(string) bool { return false }).decode, nil
 	}
-	reader, err := jsonschema.NewReader(model, jsonschema.ReadOptions{NonRequired: jsonschema.AllOptional})
-	return func(payload []byte) (*columns.Shape, any, error) {
-		d, err := reader.Read(payload)
-		if err != nil {
-			return nil, nil, err
-		}
-		decoded, err := v.converted(d)
-		return decoded.shape, decoded.data, err
-	}, err
+	return newJSONSchema(s, v.isTimeColumn).decode, nil
 }

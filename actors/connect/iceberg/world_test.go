@@ -99,6 +99,9 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 	if id, _ := strconv.Atoi(path.Base(r.URL.Path)); id >= 1 && id <= len(w.schemas) {
 		status = http.StatusOK
 		body, _ = json.Marshal(w.schemas[id-1])
+	} else if latest := len(w.schemas); w.subject && latest > 0 && path.Base(r.URL.Path) != "versions" {
+		status = http.StatusOK
+		body, _ = json.Marshal(map[string]any{"id": latest, "schemaType": w.schemas[latest-1]["schemaType"]})
 	} else if w.subject && strings.HasPrefix(r.URL.Path, "/subjects/") {
 		status, body = http.StatusOK, []byte("[1]")
 	}

@@ -59,10 +59,12 @@ type progress struct {
 
 func newWriter(lake *Lake, task connect.SinkTask, topic string) *writer {
 	name := cmp.Or(task.Config.Text(tableName), strings.ReplaceAll(topic, ".", "_"))
-	return &writer{
+	w := &writer{
 		lake: lake, task: task, topic: topic, name: catalog.Name{Namespace: lake.namespace, Table: name},
-		values: newValues(lake, task, topic), partitions: map[int32]*progress{},
+		partitions: map[int32]*progress{},
 	}
+	w.values = newValues(w)
+	return w
 }
 
 // open adds partitions, and their first offsets to starts.
@@ -279,13 +281,13 @@ func (w *writer) chooseMode(ctx context.Context, records []connect.Record) (stri
 	r := w.values.raw(&records[i])
 	if plainOperation(r.Value) != "" && !isConverted(records[i].Value) {
 		return upsertMode, nil
-	} else if kind := w.task.Config.Text(formatSetting); kind != auto && kind != bySchema {
+	} else if kind := w.task.Config.Text(formatSetting); kind == asBytes || kind == asText {
 		return appendMode, nil
 	}
 	v, err := w.values.decode(ctx, records[i].Value, r)
 	if errors.Is(err, connect.ErrRetriable) {
 		return "", err
-	} else if err == nil && isEnvelope(v.shape) {
+	} else if w.copiesDatabase(v) {
 		return upsertMode, nil
 	}
 	return appendMode, nil
@@ -319,7 +321,7 @@ func (w *writer) put(ctx context.Context, records []connect.Record) error {
 	if w.upserts != nil && source.Offset > at.read.Next {
 		w.upserts.noteGap(r)
 	}
-	err := w.add(ctx, source, r)
+	err := w.addRecord(ctx, records, r)
 	if unfit, ok := errors.AsType[unfitError](err); ok {
 		err = w.reject(ctx, r, unfit.error)
 	}
@@ -382,7 +384,7 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s.State, s.Location, s.Metadata, s.Mode = protocol.TableRunning, t.Location, t.File, t.Properties[modeKey]
 	s.Rows, s.Bytes = t.Usage()
 	s.Files, s.Skipped, s.LastCommit = int64(len(t.Data)), t.Checkpoint.Skipped, t.Checkpoint.Time
-	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings)
+	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings, formatWarnings(t.Metadata, w.task.Config))
 	if warning := w.lake.warning(); warning != "" {
 		s.Warnings = append(s.Warnings, warning)
 	}

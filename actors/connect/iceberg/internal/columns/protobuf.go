@@ -1,7 +1,6 @@
 package columns
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -39,44 +38,45 @@ func ProtobufDecoder(s *schema.Schema) (Decoder, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		v := variant{message: descriptor.FullName()}
-		if err := inspect(message, &v.nanos); err != nil {
-			return nil, nil, err
-		}
+		var found findings
+		found.inspect(message)
+		v := variant{descriptor.FullName(), found.nanos}
 		if shapes[v] == nil {
 			shapes[v], err = (&protoShapes{nanos: v.nanos}).message(descriptor, false)
+		}
+		if err == nil && found.unknown {
+			err = partialOf(message)
 		}
 		return shapes[v], message, err
 	}, nil
 }
 
-// inspect refuses fields that would be lost, and notes a timestamp that is finer than microseconds.
-func inspect(m protoreflect.Message, nanos *bool) (err error) {
-	if len(m.GetUnknown()) > 0 {
-		return fmt.Errorf("a %s has fields that its schema does not declare", m.Descriptor().FullName())
-	}
+// findings are what a message has that its schema does not tell.
+type findings struct {
+	unknown bool // fields
+	nanos   bool // a timestamp that is finer than microseconds
+}
+
+func (found *findings) inspect(m protoreflect.Message) {
+	found.unknown = found.unknown || len(m.GetUnknown()) > 0
 	if isTimestamp(m.Descriptor()) {
-		*nanos = *nanos || number(m, "nanos")%1000 != 0
+		found.nanos = found.nanos || number(m, "nanos")%1000 != 0
 	}
 	for f, v := range m.Range {
 		switch {
 		case f.IsMap() && f.MapValue().Message() != nil:
 			for _, value := range v.Map().Range {
-				err = errors.Join(err, inspect(value.Message(), nanos))
+				found.inspect(value.Message())
 			}
 		case f.IsMap() || f.Message() == nil:
 		case f.IsList():
-			for i := 0; i < v.List().Len() && err == nil; i++ {
-				err = inspect(v.List().Get(i).Message(), nanos)
+			for i := range v.List().Len() {
+				found.inspect(v.List().Get(i).Message())
 			}
 		default:
-			err = inspect(v.Message(), nanos)
-		}
-		if err != nil {
-			break
+			found.inspect(v.Message())
 		}
 	}
-	return err
 }
 
 // wellKnown checks the fields too, because a reference may define another message with the name.

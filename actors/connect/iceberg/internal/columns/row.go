@@ -25,6 +25,10 @@ type Row struct {
 	*record.Record
 	Original []byte // the value before any converter or transform
 	Fields   any    // the decoded value, or nil; SetValue sets it
+
+	Overflow   string // for that column, unless it is empty
+	KeyShape   *Shape // of DecodedKey; nil without one
+	DecodedKey any
 }
 
 // SetValue gives a row a value of a shape.
@@ -79,7 +83,7 @@ func recordMembers() []*Member {
 func RowShape(value *Shape) *Shape {
 	members := recordMembers() // first, so that they keep their names
 	if value != nil && value.Kind != format.Struct {
-		members = append(members, &Member{Name: "value", Shape: value, Get: func(v any) any { return v.(*Row).Fields }})
+		members = append(members, &Member{Name: valueColumn, Shape: value, Get: fieldsOf})
 	} else if value != nil {
 		for _, m := range value.Members {
 			column := *m
@@ -92,8 +96,10 @@ func RowShape(value *Shape) *Shape {
 			members = append(members, &column)
 		}
 	}
-	return &Shape{Kind: format.Struct, Members: members}
+	return &Shape{Kind: format.Struct, Members: members, Inferred: value != nil && value.Inferred}
 }
+
+func fieldsOf(row any) any { return row.(*Row).Fields }
 
 // NewSchema returns the schema of a new table for rows of a shape.
 func NewSchema(row *Shape) (format.Schema, error) {

@@ -40,6 +40,8 @@ type Shape struct {
 	Unit string
 	// Union says that one member has a value.
 	Union bool
+	// Inferred says that the shape comes from values or from the table, so a change of it is none of a source's schema.
+	Inferred bool
 	// scratch says that a projection may reuse the memory of a value for its result.
 	scratch bool
 }

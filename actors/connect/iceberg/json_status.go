@@ -1,0 +1,73 @@
+package iceberg
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/jsondoc"
+	"github.com/troupe-broker/troupe/actors/connect/internal/placeholder"
+)
+
+// Table properties with what the writers have seen. The status has a line for each until a setting resolves it.
+const (
+	plainJSONKey  = "troupe.seen.plain.json"
+	mongoKey      = "troupe.seen.mongodb"
+	misfitKey     = "troupe.seen.misfit" // the first key of a value that did not fit its column
+	misfitKeysKey = "troupe.seen.misfit.keys"
+	fullKey       = "troupe.seen.max.columns" // the value of that setting when it left out a column
+)
+
+// notePlainJSON is told of the values that the format auto keeps as bytes.
+func (w *writer) notePlainJSON(ctx context.Context, b []byte) error {
+	if len(b) == 0 || b[0] != '{' && b[0] != '[' || w.table.Properties[plainJSONKey] != "" {
+		return nil
+	} else if _, err := w.values.document.Parse(b); err != nil {
+		return nil
+	}
+	return w.setProperty(ctx, plainJSONKey, "true")
+}
+
+func (w *writer) noteReading(ctx context.Context, row rowDocument, reading columns.Reading) error {
+	if row.wrapped && row.Kind() == jsondoc.Object && strings.Contains(reading.Overflow, placeholder.Text) {
+		w.warn(columns.Overflow + " has Debezium's placeholder for unchanged data: give the source table " +
+			"REPLICA IDENTITY FULL")
+	}
+	if reading.Misfit == "" || w.table.Properties[misfitKey] != "" {
+		return nil
+	}
+	return w.setProperty(ctx, misfitKey, reading.Misfit)
+}
+
+// formatWarnings returns what the status says about the formats of a table's keys and values.
+func formatWarnings(m *format.Metadata, c connect.Config) (lines []string) {
+	p, wanted := m.Properties, c.Text(formatSetting)
+	add := func(applies bool, text string, arguments ...any) {
+		if applies {
+			lines = append(lines, fmt.Sprintf(text, arguments...))
+		}
+	}
+	if column, _ := m.Schema().ByName("value"); column != nil {
+		kind := column.Type.Kind
+		add(wanted == asText && kind != format.String || wanted == asBytes && kind != format.Binary,
+			"%s=%s has no effect on the type of the column value, which stays %s: %s", formatSetting, wanted, kind,
+			startOver)
+	}
+	add(wanted == auto && p[formatKey] != bySchema && p[plainJSONKey] != "",
+		"the values are JSON, and are kept as bytes: set %s=json for a column for each field", formatSetting)
+	add(p[mongoKey] != "" && p[modeKey] == appendMode && c.Text(modeSetting) == auto,
+		"MongoDB's change events are appended, so deleted documents stay: for a row for each document, set %s=json "+
+			"and another %s; or set %s=append", formatSetting, tableName, modeSetting)
+	add(p[fullKey] == strconv.FormatInt(c.Int(columnsMaxSetting), 10),
+		"the table has reached its limit of columns or schema versions, so further fields are in %s: raise %s",
+		columns.Overflow, columnsMaxSetting)
+	add(p[misfitKey] != "", "some values, first of the field %q, do not fit their columns and are in %s",
+		p[misfitKey], columns.Overflow)
+	add(p[misfitKeysKey] != "" && keyFormatOf(c) != asBytes,
+		"some keys do not fit %s, and are complete only in %s", columns.DecodedKey, columns.Key)
+	return lines
+}
