@@ -87,6 +87,8 @@ func (a *replicaActor) dispatch(ctx *actors.Context, msg any) {
 		a.awaitsMemory = false
 	case *timestampSearch:
 		a.searched(ctx, m)
+	case holdDue:
+		a.checkHold(ctx)
 	case ageRead:
 		a.ageRead(ctx, m)
 	case *startSaved:

@@ -43,7 +43,7 @@ func (k *keeper) answerRound(ctx *actors.Context, hw int64) {
 		out.Fault = protocol.Fault{Code: protocol.PolicyViolation, Reason: "cleanup.policy does not include compact"}
 	default:
 		out.View, out.Config, out.Producers = k.log.View(), k.config, k.producers.Lasts()
-		out.ReplicaLags = !k.fullISR
+		out.ReplicaLags, out.Held = !k.fullISR, k.heldTombstones(ctx)
 		out.Bounds = compaction.Bounds{
 			Start: k.log.StartOffset(), End: k.log.EndOffset(), LastStable: k.producers.LSO(hw), HighWatermark: hw, Replaceable: k.log.Replaceable(),
 		}

@@ -385,7 +385,7 @@ func (h *Host) start(ctx *actors.Context) {
 			dir: d.name, fs: d.fs, files: storage.NewFiles(d.fs, h.config.OpenFiles), host: ctx.Self(), flusher: pid, node: h.config.Node,
 			producerExpiry: h.config.ProducerExpiry, inTouch: h.config.InTouch, replication: h.config.Replication, system: ctx.System(), onDamage: h.config.OnDamage,
 			leaseEnd: h.config.LeaseEnd, onAcknowledgedLost: h.config.OnAcknowledgedLost,
-			level3: h.config.Level3, remoteStorage: h.config.Remote,
+			level3: h.config.Level3, remoteStorage: h.config.Remote, tableHolds: view.OfTable(h.config.Table).Holds,
 			intake: &intake{tails: tails, percent: h.config.DiskPercent},
 			tails:  tails, threads: ctx.NewThreadsFor(d.fs, directoryThreads), meter: d.meter,
 			coordinators: verification.Coordinators{

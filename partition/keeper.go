@@ -72,6 +72,7 @@ type keeper struct {
 
 	unsavedStart
 	tiered
+	holding
 }
 
 // place is what the partitions of one log directory have in common. Immutable once the host runs.
@@ -96,6 +97,7 @@ type place struct {
 	intake             *intake
 	meter              *DiskMeter
 	remoteStorage      *RemoteStorage // nil: there is none
+	tableHolds         *Holds         // nil: retention waits for nothing
 }
 
 // ending says why a log takes nothing any more.

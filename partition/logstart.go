@@ -123,9 +123,11 @@ func (a *replicaActor) ageRead(ctx *actors.Context, m ageRead) {
 // expired returns the log start that retention wants, and whether that removes anything.
 func (k *keeper) expired(ctx *actors.Context, hw int64) (start int64, some bool, err error) {
 	if k.remote != nil {
-		return k.expiredLocally(ctx.Now(), hw)
+		return k.expiredLocally(ctx, hw)
 	}
-	start, err = k.log.Expired(ctx.Now(), hw)
+	if start, err = k.log.Expired(ctx.Now(), hw); err == nil {
+		start = k.allowed(ctx, start)
+	}
 	return start, start > k.log.StartOffset(), err
 }
 
@@ -137,6 +139,9 @@ func (k *keeper) trimIfFull(ctx *actors.Context, hw int64) error {
 		limit = localRetention(c).Bytes
 	} else if !c.Delete {
 		limit = -1
+	}
+	if k.heldUpTo > 0 && k.remote == nil { // checkHold does it
+		return nil
 	}
 	if limit < 0 || k.log.Size()-limit <= storage.RollBytes(c) || k.flushing && c.Durability == protocol.DurabilityOS {
 		return nil

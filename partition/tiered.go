@@ -313,12 +313,14 @@ func localRetention(c *protocol.LogConfig) storage.Retention {
 
 // expiredLocally is storage.Log.ExpiredBy for a tiered log. Records that were never uploaded expire through the head,
 // once it has no older ones.
-func (k *keeper) expiredLocally(now time.Time, hw int64) (start int64, some bool, err error) {
+func (k *keeper) expiredLocally(ctx *actors.Context, hw int64) (start int64, some bool, err error) {
+	now := ctx.Now()
+	k.heldUpTo = 0
 	if r := k.remote; r.Confirmed && r.Settled && r.Head.Start == r.Head.End {
 		if start, err = k.log.Expired(now, hw); err != nil {
 			return 0, false, err
 		}
-		if start > max(r.Head.Start, k.log.StartOffset()) {
+		if start = k.allowed(ctx, start); start > max(r.Head.Start, k.log.StartOffset()) {
 			k.wantedStart = max(k.wantedStart, start)
 		}
 	}

@@ -19,7 +19,7 @@ var table = newTable()
 
 func newTable() *codec.Table {
 	others := slices.Concat(ofController(), ofShares(), ofRepair(), ofSchemas(), ofBackups(), ofMonitors(), native())
-	return codec.NewTable(slices.Concat(others, []codec.Entry{
+	return codec.NewTable(slices.Concat(others, ofTables(), []codec.Entry{
 		{ID: 16, Message: &Produce{}},
 		{ID: 17, Message: &Produced{}},
 		{ID: 18, Message: &AwaitRecords{}},

@@ -17,6 +17,8 @@ const (
 	IcebergEnable = "iceberg.enable"
 	// IcebergTable is the topic setting that names the table.
 	IcebergTable = "iceberg.table.name"
+	// IcebergRetentionWait is the topic setting that bounds how long retention waits for the table.
+	IcebergRetentionWait = "iceberg.retention.wait.ms"
 	// IcebergURL is the broker setting that names the object store of the tables.
 	IcebergURL = "iceberg.storage.url"
 	// IcebergRESTURL is the broker setting that names an external catalog.
@@ -66,6 +68,9 @@ var icebergTopicKeys = []Key{
 		Doc: "Target size of the table's data files, in bytes."},
 	{Name: "iceberg.on.data.loss", Type: String, Default: "stop", Valid: oneOf("stop", "continue"), Enforced: true,
 		Doc: "Whether the table stops or continues when records are deleted from the topic before it has them."},
+	{Name: IcebergRetentionWait, Type: Long, Default: "86400000", Valid: atLeast(0), Enforced: true,
+		Doc: "Milliseconds for which retention and compaction keep records and tombstones that the table lacks, " +
+			"unless their disk is 90% full; 0 does not wait."},
 	{Name: "iceberg.claim.from", Type: String, Default: "", Enforced: true,
 		Doc: "Lets a copied or recovered cluster take over the table of its original, which the table's status names."},
 }
@@ -137,6 +142,12 @@ func IcebergTableName(topic string, settings []protocol.ConfigEntry) string {
 		return strings.TrimSpace(name)
 	}
 	return strings.ReplaceAll(topic, ".", "_")
+}
+
+// IcebergWait returns the iceberg.retention.wait.ms of a topic with these settings, which is at most a century.
+func IcebergWait(settings []protocol.ConfigEntry) int64 {
+	r := resolver{overrides: settings}
+	return min(r.number(IcebergRetentionWait), 100*365*24*3600*1000)
 }
 
 // HasIceberg reports whether the broker has a store for Iceberg tables.

@@ -140,6 +140,7 @@ var addedSettings = []struct {
 	{image.LevelIceberg, protocol.ResourceBroker, []string{"log.iceberg.commit.interval.ms"}},
 	{image.LevelActiveStore, protocol.ResourceTopic, []string{"iceberg.claim.from"}},
 	{levelJSONTables, protocol.ResourceTopic, []string{"iceberg.key.format", "iceberg.json.max.columns"}},
+	{image.LevelTableHolds, protocol.ResourceTopic, []string{config.IcebergRetentionWait}},
 	{image.LevelPartialBackups, protocol.ResourceBroker, []string{config.BackupExclude, config.BackupDamage}},
 	{image.LevelDemotion, protocol.ResourceBroker, []string{
 		"auto.demotion.enable", "auto.demotion.slow.flush.ms", "auto.demotion.recovery.ms", config.StallTimeout,

@@ -67,6 +67,8 @@ const (
 	LevelSeals int16 = 5
 	// LevelActiveStore brings the record of tiered storage's active store, and moves to another one.
 	LevelActiveStore int16 = 5
+	// LevelTableHolds lets retention wait for Iceberg tables, whose writers send their offsets to other nodes.
+	LevelTableHolds int16 = 5
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.
 	LevelNext int16 = 6
 

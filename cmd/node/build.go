@@ -274,6 +274,9 @@ func (n *Node) spawn() (err error) {
 		Isolation: &redirects{node: n}, LoadReports: n.LoadReports, Outdated: n.images.Outdated,
 		Stalled: func() bool { return n.checkDisks() != nil },
 	})
+	if err := n.tables.Start(n.metadata.fs, n.log); err != nil {
+		return err
+	}
 	if err := n.tiered.Start(n.dirs[0].fs); err != nil {
 		return err
 	}

@@ -110,6 +110,9 @@ func (n *Node) link(coordinators, monitor actors.PID) error {
 	if n.schemas != nil {
 		routers[protocol.SchemasRouter] = n.schemas.Router()
 	}
+	if n.tables.Holds != nil {
+		routers[protocol.TablesRouter] = n.tables.Holds.Router
+	}
 	if n.backups.Service != nil {
 		routers[protocol.BackupsRouter] = n.backups.Service.Router()
 	}

@@ -75,6 +75,14 @@ func (n *Node) TableStatuses() (out []protocol.TableStatus) {
 	return n.tables.Statuses()
 }
 
+// NoteTableOffsets lets retention on all nodes remove what a table that this node writes has committed. It owns the
+// offsets, and does not block.
+func (n *Node) NoteTableOffsets(t protocol.TableOffsets) {
+	if n.tables.Holds != nil {
+		n.tables.Holds.Learn(t)
+	}
+}
+
 // IsSecretTopic reports whether a topic's records must not reach an object store in clear.
 func (n *Node) IsSecretTopic(topic string) bool {
 	return n.tiered.IsSecret(topic)

@@ -17,7 +17,7 @@
 //
 // # What stays
 //
-// No delete horizon passes while a replica is outside the ISR.
+// No delete horizon passes while a replica is outside the ISR. Options.Held postpones one for an Iceberg table.
 //
 //	a record          that is the newest of its key up to where the map reaches; any record above that
 //	a tombstone       likewise, until its batch's delete horizon: delete.retention.ms after the round that first kept it (KIP-534)

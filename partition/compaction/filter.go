@@ -20,11 +20,14 @@ type filter struct {
 	tiered bool
 	// replicaLags is Options.ReplicaLags.
 	replicaLags bool
+	// held is Options.Held.
+	held func(next, horizon int64) bool
 }
 
 // expired reports whether the tombstones of a batch may go, or the marker that it is.
 func (f *filter) expired(b record.Batch) bool {
-	return !f.tiered && !f.replicaLags && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
+	due := !f.tiered && !f.replicaLags && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
+	return due && (f.held == nil || !f.held(b.NextOffset(), b.BaseTimestamp()))
 }
 
 // batch returns what stays of b: b itself, another batch, or nil. next is the end of the segment that is written, whose last batch stays.

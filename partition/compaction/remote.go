@@ -19,6 +19,9 @@ func NewPass(c *protocol.LogConfig, now, mapBytes int64, mapFactor float64) *Pas
 	}}
 }
 
+// Hold sets what Options.Held is to a Round.
+func (p *Pass) Hold(held func(next, horizon int64) bool) { p.filter.held = held }
+
 // Batches yields those of a chunk.
 type Batches func(yield func(position int, b record.Batch) bool)
 

@@ -24,6 +24,9 @@ type Options struct {
 	// ReplicaLags says that a replica is outside the ISR. Tombstones and markers then stay beyond their delete horizon:
 	// it may have the records that they cancel, and would serve those again as a leader.
 	ReplicaLags bool
+	// Held, unless nil, reports whether the tombstones or the marker of the batch that ends before the offset next stay
+	// beyond their delete horizon.
+	Held func(next, horizon int64) bool
 	// MapBytes and MapFactor bound the OffsetMap.
 	MapBytes  int64
 	MapFactor float64
@@ -218,6 +221,7 @@ func (r *Round) plan() error {
 	r.filter.keys, r.filter.mapped, r.filter.txns = r.keys, r.end, r.txns
 	r.filter.now, r.filter.deleteRetention = r.o.Now, r.o.Config.DeleteRetention.Milliseconds()
 	r.filter.tiered, r.filter.replicaLags = r.o.Config.Remote.Enabled, r.o.ReplicaLags
+	r.filter.held = r.o.Held
 	r.filter.producers = make(map[int64]producer.Last, len(r.o.Producers))
 	for _, p := range r.o.Producers {
 		r.filter.producers[int64(p.ProducerID)] = p

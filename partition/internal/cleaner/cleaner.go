@@ -343,7 +343,7 @@ func prepare(j *cleaning, m *RoundBegun) *prepared {
 	}
 	out.round, out.err = compaction.NewRound(compaction.Options{
 		View: m.View, Plan: out.plan, Config: m.Config, Now: j.now, Producers: m.Producers, MapBytes: j.config.MapBytes, MapFactor: j.config.MapFactor,
-		ReplicaLags: m.ReplicaLags,
+		ReplicaLags: m.ReplicaLags, Held: m.Held,
 	})
 	return out
 }

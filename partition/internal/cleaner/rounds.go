@@ -30,8 +30,9 @@ type RoundBegun struct {
 	Config    *protocol.LogConfig
 	Bounds    compaction.Bounds
 	Producers []producer.Last
-	// ReplicaLags is that of compaction.Options.
+	// ReplicaLags and Held are those of compaction.Options.
 	ReplicaLags bool
+	Held        func(next, horizon int64) bool
 }
 
 // ReplaceSegments hands a rewritten segment to the partition; answered by SegmentsReplaced when it is in place on

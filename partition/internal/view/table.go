@@ -6,6 +6,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/hold"
 	"github.com/troupe-broker/troupe/partition/status"
 )
 
@@ -27,6 +28,7 @@ type Table struct {
 type TableInternals struct {
 	SetAside       atomic.Pointer[[]SetAside] // written by the reviewer
 	MetadataOffset atomic.Int64               // of the last change that the host has begun to carry out
+	Holds          *hold.Holds                // nil if retention waits for nothing; set before the host starts
 }
 
 // OfTable returns the internal fields of t.

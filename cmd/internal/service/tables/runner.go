@@ -82,6 +82,7 @@ func (r *runner) run(ctx context.Context) {
 func (r *runner) poll(ctx context.Context) {
 	for ok := true; ok; ok = sleep.For(ctx, min(r.interval/2, pollMax)) {
 		r.report.setEnds(r.source.stableOffsets(ctx))
+		r.publishOffsets()
 		select {
 		case r.polled <- struct{}{}:
 		default:

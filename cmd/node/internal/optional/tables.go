@@ -2,7 +2,10 @@ package optional
 
 import (
 	"fmt"
+	"log/slog"
+	"slices"
 
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -12,6 +15,15 @@ import (
 type Tables struct {
 	*Host
 	Written func() []protocol.TableStatus // Config.Tables
+	Holds   *Holds                        // nil without a writer
+}
+
+// Start makes retention wait for tables, if the node can write them. See StartHolds.
+func (i *Tables) Start(files env.FS, log *slog.Logger) (err error) {
+	if i.Written != nil {
+		i.Holds, err = StartHolds(i.Host, files, log)
+	}
+	return err
 }
 
 // Statuses describes the tables of the topics whose partition 0 this node leads.
@@ -29,6 +41,9 @@ func (i *Tables) Statuses() (out []protocol.TableStatus) {
 		s, ok := written[t.Name]
 		if !ok {
 			s = i.unwritten(t)
+		}
+		if warning := i.Holds.warning(t, s.Interval); warning != "" {
+			s.Warnings = append(slices.Clip(s.Warnings), warning)
 		}
 		out = append(out, s)
 	}

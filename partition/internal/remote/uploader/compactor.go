@@ -61,6 +61,7 @@ func (c *compactor) round() {
 		c.led = due[max(0, slices.IndexFunc(due, func(l led) bool { return c.last.Less(l.Partition) }))]
 		c.last = c.Partition
 		c.pass = compaction.NewPass(c.view.Config, now, settings.MapBytes, settings.MapFactor)
+		c.pass.Hold(c.heldTombstones(c.led, now))
 		end, _ := c.head.CompactionEnd(c.view.Config, now)
 		start := c.head.Start
 		c.note(tiering.Before(c.head.Extents, end), func(_ bool, err error) {

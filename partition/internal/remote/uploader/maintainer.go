@@ -55,7 +55,7 @@ func (m maintainer) expired(l led, now int64) int64 {
 	if c := l.view.Config; c.Delete && c.RetentionBytes >= 0 {
 		local, _ = l.view.Log.BytesFrom(l.head.End) // without them, less expires
 	}
-	return l.head.Expired(l.view.Config, now, local)
+	return m.allowed(l, l.head.Expired(l.view.Config, now, local), now)
 }
 
 // work is the head's next, unless it would move extents into a page that the compactor is about to rewrite.
