@@ -98,8 +98,11 @@ var brokerIcebergKeys = []Key{
 		Doc: "Prefix of the external catalog's paths, if the catalog does not name one itself."},
 	{Name: icebergToken, Type: Password, Null: true, Enforced: true,
 		Doc: "Bearer token with which the broker authenticates to the external catalog."},
-	{Name: icebergCredential, Type: Password, Null: true, Valid: secretPair("CLIENT_ID:SECRET"), Enforced: true,
-		Doc: "OAuth2 client credentials for the external catalog, as CLIENT_ID:SECRET."},
+	{Name: icebergCredential, Type: Password, Null: true, Enforced: true,
+		Doc: "OAuth2 client credentials for the external catalog, as CLIENT_ID:SECRET or SECRET."},
+	{Name: "iceberg.rest.vended.credentials", Type: Boolean, Default: "true", Enforced: true,
+		Doc: "Whether the broker requests credentials for each table's files from the external catalog, and prefers " +
+			"them to its own."},
 	{Name: "iceberg.rest.oauth2.url", Type: String, Default: "", Valid: webAddress, Enforced: true,
 		Doc: "OAuth2 token endpoint for iceberg.rest.credential; empty means that of the external catalog."},
 	{Name: "iceberg.rest.scope", Type: String, Default: "catalog", Enforced: true,

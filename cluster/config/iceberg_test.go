@@ -25,13 +25,13 @@ func TestIcebergBrokerSettingsAreHonouredRefusedOrWarnedOf(t *testing.T) {
 	for static, want := range map[string]string{
 		store + "remote.storage.region=r":                                                             "",
 		rest + "iceberg.rest.credential=a:b iceberg.rest.scope=s":                                     "",
+		rest + "iceberg.rest.credential=secret":                                                       "",
 		scram + "iceberg.catalog.listeners=https://:23181 listener.name.iceberg.ssl.client.auth=none": "",
 
 		scram + "iceberg.catalog.listeners=http://:23181":         "Iceberg catalog would receive passwords",
 		"iceberg.catalog.listeners=http://:23181":                 "no effect without iceberg.storage.url",
 		store + "iceberg.rest.token=secret":                       "no effect without iceberg.rest.url",
 		rest + "iceberg.rest.scope=s":                             "no effect without iceberg.rest.credential",
-		rest + "iceberg.rest.credential=secret":                   "must be CLIENT_ID:SECRET",
 		rest + "iceberg.rest.credential=a:b iceberg.rest.token=t": "contradicts",
 		store + "iceberg.namespace=a.b":                           "lower-case",
 		store + "iceberg.schema.registry.url=http://a,b":          "a list of URLs",

@@ -146,7 +146,7 @@ func (w *writer) followSettings(ctx context.Context, hasValue bool) error {
 	if err != nil {
 		return err
 	}
-	return t.Alter(ctx, func() (*format.Change, error) {
+	err = t.Alter(ctx, func() (*format.Change, error) {
 		spec, err := t.SpecFor(terms)
 		if err == nil {
 			return &format.Change{Spec: &spec, Properties: map[string]string{partitionKey: wanted}}, nil
@@ -161,6 +161,7 @@ func (w *writer) followSettings(ctx context.Context, hasValue bool) error {
 		return nil, &StopError{fmt.Sprintf("%s=%s: %v", partitionBy, wanted, err),
 			fmt.Sprintf("correct the setting; the columns are %.500s", strings.Join(names, ", "))}
 	})
+	return w.afterRefusedSpec(ctx, wanted, err)
 }
 
 // columnIDs finds columns that every table has.

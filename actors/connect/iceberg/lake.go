@@ -59,6 +59,7 @@ type Lake struct {
 	namespace, restore string
 	owner              Owner
 	external           bool
+	vendor             catalog.Vendor
 	files              *catalog.Files
 	catalog            catalog.Catalog
 	registry           *sr.Client // nil without one
@@ -82,22 +83,41 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 		l.schemas = codec.New(l.registry)
 	}
 	if l.external {
-		client, err := l.restClient(s, c.Store)
-		l.catalog = &catalog.REST{
-			URL: s.Text(restURL), Warehouse: s.Text("iceberg.rest.warehouse"), Prefix: s.Text("iceberg.rest.prefix"),
-			Client: client,
-		}
-		return l, err
+		return l, l.useREST(s, c.Store)
 	}
+	warehouse, err := storageOf(s, c.Store)
+	if err != nil {
+		return nil, err
+	}
+	l.catalog = &catalog.Store{Files: l.files, Warehouse: warehouse}
+	return l, l.files.Root(warehouse)
+}
+
+// storageOf returns iceberg.storage.url as tables name it.
+func storageOf(s connect.Config, store objectstore.Config) (string, error) {
 	u, err := url.Parse(s.Text(storageURL))
 	if err != nil || u.User != nil || u.RawQuery != "" || (connection.Cloud(u.String()) == "" || u.Host == "") &&
 		(u.Scheme != "file" || u.Host != "" || len(u.Path) < 2) {
-		return nil, errors.New(storageURL + " must be " + connection.URLForms)
+		return "", errors.New(storageURL + " must be " + connection.URLForms)
 	}
-	c.Store.URL = u.Scheme + "://" + u.Host + strings.TrimSuffix(path.Clean("/"+u.Path), "/")
-	warehouse := c.Store.Location()
-	l.catalog = &catalog.Store{Files: l.files, Warehouse: warehouse}
-	return l, l.files.Root(warehouse)
+	store.URL = u.Scheme + "://" + u.Host + strings.TrimSuffix(path.Clean("/"+u.Path), "/")
+	return store.Location(), nil
+}
+
+func (l *Lake) useREST(s connect.Config, store objectstore.Config) (err error) {
+	rest := &catalog.REST{
+		URL: s.Text(restURL), Warehouse: s.Text("iceberg.rest.warehouse"), Prefix: s.Text("iceberg.rest.prefix"),
+		Files: l.files, Vended: s.Bool("iceberg.rest.vended.credentials"),
+	}
+	l.vendor = catalog.VendorOf(rest.URL, rest.Warehouse, s.Text("iceberg.rest.sigv4.service"))
+	l.catalog, rest.Vendor = rest, l.vendor
+	if s.Text(storageURL) != "" {
+		if rest.Storage, err = storageOf(s, store); err != nil {
+			return err
+		}
+	}
+	rest.Client, err = l.restClient(s, store)
+	return err
 }
 
 // warning is about the store of all tables, and usually empty.
@@ -123,6 +143,11 @@ func (l *Lake) Metadata(ctx context.Context, namespace, name string) (string, []
 		err = fs.ErrNotExist
 	}
 	return file, content, err
+}
+
+// Tables returns names that include those of all tables of a namespace.
+func (l *Lake) Tables(ctx context.Context, namespace string) ([]string, error) {
+	return l.catalog.Tables(ctx, namespace)
 }
 
 func httpClient(transport http.RoundTripper) *http.Client {
@@ -161,7 +186,13 @@ func (l *Lake) restClient(s connect.Config, store objectstore.Config) (*http.Cli
 			Scopes:   strings.Fields(s.Text("iceberg.rest.scope")),
 			TokenURL: cmp.Or(s["iceberg.rest.oauth2.url"], strings.TrimSuffix(s[restURL], "/")+"/v1/oauth/tokens"),
 		}
-		c.ClientID, c.ClientSecret, _ = strings.Cut(credential, ":")
+		c.ClientSecret = credential
+		if id, secret, ok := strings.Cut(credential, ":"); ok {
+			c.ClientID, c.ClientSecret = id, secret
+		}
+		if c.ClientID == "" { // basic authentication needs one
+			c.AuthStyle = oauth2.AuthStyleInParams
+		}
 		transport = &renewing{config: c}
 	case service != "":
 		region, keys := store.AWS()

@@ -62,7 +62,7 @@ func TestCheck(t *testing.T) {
 	dir := "file://" + t.TempDir()
 	for want, config := range map[string]connect.Config{
 		"":                 {storageURL: dir},
-		"exactly one":      {},
+		"url or iceberg":   {},
 		"must be s3://":    {storageURL: "ftp://bucket"},
 		"has one topic":    {storageURL: dir, tableName: "t", "topics": "a,b"},
 		"only committed":   {storageURL: dir, "consumer.override.isolation.level": "read_uncommitted"},

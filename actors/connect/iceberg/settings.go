@@ -54,7 +54,7 @@ const (
 // lakeSettings are broker settings too.
 var lakeSettings = connect.Settings{
 	{Name: storageURL, Type: connect.Text, Importance: connect.High, Group: "Catalog",
-		Doc: "Directory of the tables, as an s3://, azblob://, gs:// or file:// URL, if there is no REST catalog."},
+		Doc: "Directory of the tables, as an s3://, azblob://, gs:// or file:// URL, unless a catalog chooses it."},
 	{Name: "iceberg.namespace", Type: connect.Text, Default: "kafka", Valid: matching(`^[a-z0-9_]+$`), Group: "Catalog",
 		Doc: "Namespace of the tables; that of dead-letter tables has the suffix _dlq."},
 	{Name: restURL, Type: connect.Text, Importance: connect.High, Group: "Catalog", Valid: matching(`^$|^https?://`),
@@ -62,8 +62,10 @@ var lakeSettings = connect.Settings{
 	{Name: "iceberg.rest.warehouse", Type: connect.Text, Group: "Catalog", Doc: "Warehouse to request from it."},
 	{Name: "iceberg.rest.prefix", Type: connect.Text, Group: "Catalog", Doc: "Prefix of its paths, if it names none."},
 	{Name: "iceberg.rest.token", Type: connect.Password, Group: "Catalog", Doc: "Bearer token for it."},
-	{Name: "iceberg.rest.credential", Type: connect.Password, Group: "Catalog", Valid: matching(`^$|^[^:]+:`),
-		Doc: "OAuth2 client credentials for it, as CLIENT_ID:SECRET."},
+	{Name: "iceberg.rest.credential", Type: connect.Password, Group: "Catalog",
+		Doc: "OAuth2 client credentials for it, as CLIENT_ID:SECRET or SECRET."},
+	{Name: "iceberg.rest.vended.credentials", Type: connect.Boolean, Default: "true", Group: "Catalog",
+		Doc: "Whether to request credentials for each table's files from it, and prefer them to the store's."},
 	{Name: "iceberg.rest.oauth2.url", Type: connect.Text, Group: "Catalog",
 		Doc: "OAuth2 token endpoint; by default that of the catalog."},
 	{Name: "iceberg.rest.scope", Type: connect.Text, Default: "catalog", Group: "Catalog", Doc: "OAuth2 scope."},
@@ -164,8 +166,8 @@ func accessOf(c connect.Config) objectstore.Config {
 func check(ctx context.Context, c connect.Config) map[string][]string {
 	wrong := func(name, text string) map[string][]string { return map[string][]string{name: {text}} }
 	switch {
-	case (c.Text(storageURL) == "") == (c.Text(restURL) == ""):
-		return wrong(storageURL, "set exactly one of "+storageURL+" and "+restURL)
+	case c.Text(storageURL)+c.Text(restURL) == "":
+		return wrong(storageURL, "set "+storageURL+" or "+restURL)
 	case c.Text(tableName) != "" && len(c.List("topics")) != 1:
 		return wrong(tableName, "a table has one topic, which topics must name: give it a connector of its own")
 	case strings.EqualFold(strings.TrimSpace(c.Text("consumer.override.isolation.level")), "read_uncommitted"):

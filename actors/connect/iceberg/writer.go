@@ -59,6 +59,7 @@ type progress struct {
 
 func newWriter(lake *Lake, task connect.SinkTask, topic string) *writer {
 	name := cmp.Or(task.Config.Text(tableName), strings.ReplaceAll(topic, ".", "_"))
+	name = lake.vendor.TableName(name)
 	w := &writer{
 		lake: lake, task: task, topic: topic, name: catalog.Name{Namespace: lake.namespace, Table: name},
 		partitions: map[int32]*progress{},

@@ -120,6 +120,7 @@ func (s *Service) openLake() (*iceberg.Lake, error) {
 	for _, key := range []string{
 		"storage.url", "namespace", "rest.url", "rest.warehouse", "rest.token", "rest.credential", "rest.oauth2.url",
 		"rest.scope", "rest.prefix", "rest.sigv4.service", "schema.registry.basic.auth.user.info",
+		"rest.vended.credentials",
 	} {
 		settings[config.IcebergPrefix+key] = b.String(config.IcebergPrefix + key)
 	}
@@ -184,4 +185,13 @@ func (s *Service) Metadata(ctx context.Context, namespace, name string) (string,
 		return "", nil, err
 	}
 	return lake.Metadata(ctx, namespace, name)
+}
+
+// Tables returns names that include those of all tables of a namespace.
+func (s *Service) Tables(ctx context.Context, namespace string) ([]string, error) {
+	lake, err := s.openLake()
+	if err != nil {
+		return nil, err
+	}
+	return lake.Tables(ctx, namespace)
 }

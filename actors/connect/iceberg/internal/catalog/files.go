@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/env"
@@ -23,11 +24,12 @@ type Files struct {
 
 	mu     sync.Mutex
 	stores map[string]*objectstore.Store // by root, which ends in a slash
+	grants map[string]*grant             // likewise, for the tables of a REST catalog
 }
 
 // NewFiles uses the endpoint and the credentials of access.
 func NewFiles(access objectstore.Config) *Files {
-	return &Files{access: access, stores: map[string]*objectstore.Store{}}
+	return &Files{access: access, stores: map[string]*objectstore.Store{}, grants: map[string]*grant{}}
 }
 
 // Close cancels the calls in flight.
@@ -36,6 +38,9 @@ func (f *Files) Close() {
 	defer f.mu.Unlock()
 	for _, s := range f.stores {
 		s.Close()
+	}
+	for _, g := range f.grants {
+		g.close()
 	}
 }
 
@@ -55,8 +60,38 @@ func Normalize(file string) string {
 
 // Root declares a directory for the files below it. The store keeps its temporary files there.
 func (f *Files) Root(directory string) error {
-	_, _, err := f.locate(strings.TrimSuffix(directory, "/") + "/")
+	directory = strings.TrimSuffix(directory, "/") + "/"
+	if g, _ := f.grantOf(directory); g != nil && g.isManaged() { // the writer's own settings may not reach it
+		return nil
+	}
+	_, _, err := f.locate(directory)
 	return err
+}
+
+// grant takes what a catalog offers for the files below a table's location.
+func (f *Files) grant(location string, o offer) {
+	root := strings.TrimSuffix(location, "/") + "/"
+	f.mu.Lock()
+	g := f.grants[root]
+	if g == nil {
+		g = &grant{files: f, root: root}
+		f.grants[root] = g
+	}
+	f.mu.Unlock()
+	g.take(o, time.Now())
+}
+
+// grantOf returns the grant with the longest root that has the file, or nil, and the rest of the file's URL.
+func (f *Files) grantOf(file string) (_ *grant, key string) {
+	file = Normalize(file)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := strings.LastIndex(file, "/"); i >= 0; i = strings.LastIndex(file[:i], "/") {
+		if g := f.grants[file[:i+1]]; g != nil {
+			return g, file[i+1:]
+		}
+	}
+	return nil, ""
 }
 
 // locate returns the store with the shortest root that has the file. Without one, its directory becomes a root.
@@ -78,28 +113,44 @@ func (f *Files) locate(file string) (*objectstore.Store, string, error) {
 	return s, file[len(root):], nil
 }
 
-// call waits for an operation. If ctx ends first, the operation continues until Close.
-func call[T any](ctx context.Context, f *Files, file string, start func(*objectstore.Store, string, func(T, error)),
-) (none T, _ error) {
+// withOwn applies an operation with the writer's own settings.
+func (f *Files) withOwn(file string, op operation) error {
 	s, key, err := f.locate(file)
 	if err != nil {
-		return none, err
+		return err
 	}
+	return op(s, key)
+}
+
+// call waits for an operation, which it may start more than once. If ctx ends first, the operation continues until
+// Close.
+func call[T any](ctx context.Context, f *Files, file string, start func(*objectstore.Store, string, func(T, error)),
+) (value T, err error) {
 	type result struct {
 		value T
 		err   error
 	}
-	done := make(chan result, 1)
-	start(s, key, func(value T, err error) { done <- result{value, err} })
-	select {
-	case r := <-done:
-		if r.err != nil {
-			return none, connect.Retriable(r.err)
+	op := func(s *objectstore.Store, key string) error {
+		done := make(chan result, 1)
+		start(s, key, func(value T, err error) { done <- result{value, err} })
+		select {
+		case r := <-done:
+			if r.err != nil {
+				return connect.Retriable(r.err)
+			}
+			value = r.value
+			return nil
+		case <-ctx.Done():
+			return connect.Retriable(ctx.Err())
 		}
-		return r.value, nil
-	case <-ctx.Done():
-		return none, connect.Retriable(ctx.Err())
 	}
+	if g, key := f.grantOf(file); g != nil {
+		g.note(key)
+		err = g.run(ctx, Normalize(file), op)
+	} else {
+		err = f.withOwn(file, op)
+	}
+	return value, err
 }
 
 func (f *Files) do(ctx context.Context, file string, start func(*objectstore.Store, string, func(error))) error {
@@ -165,30 +216,38 @@ func (r *Ranges) ReadAt(p []byte, offset int64) (int, error) {
 	return int(n), nil
 }
 
-// List returns the names in a directory that sort after a name, which may be empty.
-func (f *Files) List(ctx context.Context, directory, after string) (names []string, _ error) {
-	const page = 1000
-	for {
-		objects, err := call(ctx, f, directory+"/",
-			func(s *objectstore.Store, prefix string, done func([]env.Object, error)) {
-				from := ""
-				if after != "" {
-					from = prefix + after
-				}
-				s.List(prefix, from, page, func(objects []env.Object, err error) {
-					for i := range objects {
-						objects[i].Key = objects[i].Key[len(prefix):]
-					}
-					done(objects, err)
-				})
-			})
-		for _, o := range objects {
-			names, after = append(names, o.Key), o.Key
-		}
-		if err != nil || len(objects) < page {
-			return names, err
+// List returns the names in a directory that sort after a name, which may be empty. If the storage of a REST catalog's
+// table cannot be listed, they are those of its inventory.
+func (f *Files) List(ctx context.Context, directory, after string) (names []string, err error) {
+	const limit = 1000
+	for from, more := after, true; more && err == nil; {
+		var page []string
+		page, err = f.listPage(ctx, directory, from, limit)
+		names = append(names, page...)
+		if more = len(page) == limit; more {
+			from = page[limit-1]
 		}
 	}
+	if g, prefix := f.grantOf(directory + "/"); g != nil {
+		return g.listed(prefix, after, names, err)
+	}
+	return names, err
+}
+
+func (f *Files) listPage(ctx context.Context, directory, after string, limit int) ([]string, error) {
+	return call(ctx, f, directory+"/", func(s *objectstore.Store, prefix string, done func([]string, error)) {
+		from := ""
+		if after != "" {
+			from = prefix + after
+		}
+		s.List(prefix, from, limit, func(objects []env.Object, err error) {
+			names := make([]string, len(objects))
+			for i, o := range objects {
+				names[i] = o.Key[len(prefix):]
+			}
+			done(names, err)
+		})
+	})
 }
 
 // Delete removes files of a directory. A missing one is no error.
@@ -196,11 +255,15 @@ func (f *Files) Delete(ctx context.Context, directory string, names []string) er
 	if len(names) == 0 {
 		return nil
 	}
-	return f.do(ctx, directory+"/", func(s *objectstore.Store, prefix string, done func(error)) {
+	err := f.do(ctx, directory+"/", func(s *objectstore.Store, prefix string, done func(error)) {
 		keys := make([]string, len(names))
 		for i, name := range names {
 			keys[i] = prefix + name
 		}
 		s.Delete(keys, done)
 	})
+	if g, prefix := f.grantOf(directory + "/"); g != nil {
+		return g.deleted(prefix, names, g.isManaged(), err)
+	}
+	return err
 }

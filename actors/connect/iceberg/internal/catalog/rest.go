@@ -26,17 +26,24 @@ type REST struct {
 	Warehouse string
 	Prefix    string       // of paths, unless the catalog overrides it
 	Client    *http.Client // authenticates requests, and bounds responses
+	Vendor    Vendor
+	Files     *Files
+	Vended    bool   // whether Files gets the credentials that the catalog vends
+	Storage   string // the directory of the namespaces, for a catalog that assigns no locations; it may be empty
 
-	mu   sync.Mutex
-	base string // the URL with the catalog's prefix, once that is known
+	mu       sync.Mutex
+	base     string     // the URL with the catalog's prefix, once that is known
+	config   properties // of the catalog, for all its tables
+	declined sync.Map   // from the Name of a table to the time until which it is loaded without credentials
 }
 
 type object = map[string]any
 
 // statusError is an error response.
 type statusError struct {
-	status int
-	text   string
+	status  int
+	text    string
+	message string // the catalog's part of text
 }
 
 func (e *statusError) Error() string { return e.text }
@@ -46,8 +53,22 @@ func hasStatus(err error, status int) bool {
 	return ok && e.status == status
 }
 
-// send makes one request. Only a refusal of the request itself is not retriable, since permissions can be granted.
-func (c *REST) send(ctx context.Context, method, address string, request, response any) error {
+// isInvalid reports whether the catalog has refused the content of a request.
+func isInvalid(err error) bool {
+	return hasStatus(err, http.StatusBadRequest) || hasStatus(err, http.StatusNotAcceptable) ||
+		hasStatus(err, http.StatusUnprocessableEntity)
+}
+
+func messageOf(err error) string {
+	if e, ok := errors.AsType[*statusError](err); ok {
+		return e.message
+	}
+	return ""
+}
+
+// send makes one request, with the names and values of header. Only a refusal of the request itself is not
+// retriable, since permissions can be granted.
+func (c *REST) send(ctx context.Context, method, address string, request, response any, header ...string) error {
 	var body io.Reader
 	if request != nil {
 		b, err := json.Marshal(request)
@@ -61,16 +82,19 @@ func (c *REST) send(ctx context.Context, method, address string, request, respon
 		return err
 	}
 	r.Header.Set("Content-Type", "application/json")
+	for pair := range slices.Chunk(header, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
 	got, err := c.Client.Do(r)
 	if redirect, ok := errors.AsType[*httpclient.RedirectError](err); ok {
-		return &statusError{redirect.Status, fmt.Sprintf("REST catalog: %s: %v", r.URL.Path, redirect)}
+		return &statusError{status: redirect.Status, text: fmt.Sprintf("REST catalog: %s: %v", r.URL.Path, redirect)}
 	}
 	if err != nil {
 		return connect.Retriable(fmt.Errorf("REST catalog: %w", err))
 	}
 	defer func() { _ = got.Body.Close() }() // it was only read
 	b, err := io.ReadAll(got.Body)
-	if err == nil && got.StatusCode < 300 && response != nil {
+	if err == nil && got.StatusCode < 300 && response != nil && len(b) > 0 {
 		err = json.Unmarshal(b, response)
 	}
 	if err != nil {
@@ -80,8 +104,9 @@ func (c *REST) send(ctx context.Context, method, address string, request, respon
 	}
 	var failure struct{ Error struct{ Message string } }
 	_ = json.Unmarshal(b, &failure) // a proxy may respond with anything
-	err = &statusError{got.StatusCode, fmt.Sprintf("REST catalog: %s %s: %s: %.500s", method, r.URL.Path, got.Status,
-		cmp.Or(failure.Error.Message, string(bytes.TrimSpace(b))))}
+	message := cmp.Or(failure.Error.Message, string(bytes.TrimSpace(b)))
+	text := fmt.Sprintf("REST catalog: %s %s: %s: %.500s", method, r.URL.Path, got.Status, message)
+	err = &statusError{got.StatusCode, text, message}
 	if got.StatusCode >= 500 || slices.Contains([]int{401, 403, 408, 419, 429}, got.StatusCode) {
 		return connect.Retriable(err)
 	}
@@ -89,7 +114,7 @@ func (c *REST) send(ctx context.Context, method, address string, request, respon
 }
 
 // call is send for a path below the catalog's prefix.
-func (c *REST) call(ctx context.Context, method, path string, request, response any) error {
+func (c *REST) call(ctx context.Context, method, path string, request, response any, header ...string) error {
 	base, err := c.configure(ctx)
 	if err != nil {
 		if hasStatus(err, http.StatusNotFound) { // which must not mean that a table is missing
@@ -97,7 +122,7 @@ func (c *REST) call(ctx context.Context, method, path string, request, response 
 		}
 		return err
 	}
-	return c.send(ctx, method, base+path, request, response)
+	return c.send(ctx, method, base+path, request, response, header...)
 }
 
 func (c *REST) configure(ctx context.Context) (string, error) {
@@ -110,77 +135,34 @@ func (c *REST) configure(ctx context.Context) (string, error) {
 	if c.Warehouse != "" {
 		query = "?warehouse=" + url.QueryEscape(c.Warehouse)
 	}
-	var config struct{ Defaults, Overrides struct{ Prefix string } }
+	var config struct{ Defaults, Overrides properties }
 	if err := c.send(ctx, http.MethodGet, base+"/config"+query, nil, &config); err != nil {
 		return "", err
 	}
-	if prefix := cmp.Or(config.Overrides.Prefix, c.Prefix, config.Defaults.Prefix); prefix != "" {
+	if prefix := cmp.Or(config.Overrides["prefix"], c.Prefix, config.Defaults["prefix"]); prefix != "" {
 		base += "/" + strings.Trim(prefix, "/")
 	}
-	c.base = base
+	c.base, c.config = base, merged(config.Defaults, config.Overrides)
 	return base, nil
 }
 
 func tablesPath(name Name) string { return "/namespaces/" + url.PathEscape(name.Namespace) + "/tables" }
-func tablePath(name Name) string  { return tablesPath(name) + "/" + url.PathEscape(name.Table) }
 
-type tableResponse struct {
-	File     string          `json:"metadata-location"`
-	Metadata json.RawMessage `json:"metadata"`
-}
-
-// Read implements Catalog.
-func (c *REST) Read(ctx context.Context, name Name) (string, []byte, error) {
-	var r tableResponse
-	err := c.call(ctx, http.MethodGet, tablePath(name), nil, &r)
-	if hasStatus(err, http.StatusNotFound) {
-		err = ErrNoTable
-	}
-	return r.File, r.Metadata, err
-}
-
-// Load implements Catalog.
-func (c *REST) Load(ctx context.Context, name Name) (Version, error) {
-	file, content, err := c.Read(ctx, name)
-	if err != nil {
-		return Version{}, err
-	}
-	return parse(file, content)
-}
-
-// Create creates the namespace too, if it is missing. The catalog chooses the location.
-func (c *REST) Create(ctx context.Context, name Name, schema format.Schema, properties map[string]string) error {
-	err := c.call(ctx, http.MethodGet, "/namespaces/"+url.PathEscape(name.Namespace), nil, nil)
-	if hasStatus(err, http.StatusNotFound) {
-		namespace := object{"namespace": []string{name.Namespace}, "properties": object{}}
-		err = c.call(ctx, http.MethodPost, "/namespaces", namespace, nil)
-	}
-	if err == nil || hasStatus(err, http.StatusConflict) || hasStatus(err, http.StatusForbidden) {
-		all := object{
-			"format-version": "2", "write.metadata.delete-after-commit.enabled": "true",
-			"write.metadata.previous-versions-max": fmt.Sprint(format.MetadataLogMax),
-		}
-		for key, value := range properties {
-			all[key] = value
-		}
-		table := object{"name": name.Table, "schema": schema, "properties": all}
-		err = c.call(ctx, http.MethodPost, tablesPath(name), table, nil)
-	}
-	if hasStatus(err, http.StatusConflict) {
-		return nil
-	}
-	return err
+func (c *REST) tablePath(name Name) string {
+	return tablesPath(name) + "/" + url.PathEscape(c.Vendor.TableName(name.Table))
 }
 
 // Commit implements Catalog.
 func (c *REST) Commit(ctx context.Context, name Name, base Version, change format.Change) (Version, error) {
 	var r tableResponse
-	err := c.call(ctx, http.MethodPost, tablePath(name), object{
-		"identifier":   object{"namespace": []string{name.Namespace}, "name": name.Table},
+	err := c.call(ctx, http.MethodPost, c.tablePath(name), object{
+		"identifier":   object{"namespace": []string{name.Namespace}, "name": c.Vendor.TableName(name.Table)},
 		"requirements": requirements(base.Metadata, change), "updates": updates(base.Metadata, change),
 	}, &r)
 	if hasStatus(err, http.StatusConflict) || hasStatus(err, http.StatusNotFound) {
 		return Version{}, fmt.Errorf("%w: %w", ErrConflict, err)
+	} else if isInvalid(err) && hasTransforms(change.Spec) {
+		return Version{}, fmt.Errorf("%w: %w", ErrTransforms, err)
 	} else if err != nil {
 		return Version{}, err
 	}
@@ -189,6 +171,22 @@ func (c *REST) Commit(ctx context.Context, name Name, base Version, change forma
 		err = errors.New("the REST catalog accepted a commit, but its response lacks the snapshot")
 	}
 	return v, err
+}
+
+func hasTransforms(s *format.Spec) bool {
+	return s != nil && slices.ContainsFunc(s.Fields, func(f format.PartitionField) bool {
+		return f.Transform != "identity"
+	})
+}
+
+// equalSchema returns the index of a schema that differs from s only in its ID, or -1.
+func equalSchema(schemas []format.Schema, s format.Schema) int {
+	want, _ := json.Marshal(s) // it cannot fail
+	return slices.IndexFunc(schemas, func(has format.Schema) bool {
+		has.ID = s.ID
+		got, _ := json.Marshal(has)
+		return bytes.Equal(got, want)
+	})
 }
 
 func requirements(m *format.Metadata, c format.Change) []object {
@@ -210,9 +208,14 @@ func requirements(m *format.Metadata, c format.Change) []object {
 func updates(m *format.Metadata, c format.Change) (all []object) {
 	const lastAdded = -1
 	if s := c.Schema; s != nil {
-		all = append(all,
-			object{"action": "add-schema", "schema": s, "last-column-id": max(m.LastColumnID, format.LastID(s.Fields))},
-			object{"action": "set-current-schema", "schema-id": lastAdded})
+		// Iceberg's Java library does not add a schema that the table has had, and then has no last added one.
+		id, lastID := lastAdded, max(m.LastColumnID, format.LastID(s.Fields))
+		if i := equalSchema(m.Schemas, *s); i >= 0 {
+			id = m.Schemas[i].ID
+		} else {
+			all = append(all, object{"action": "add-schema", "schema": s, "last-column-id": lastID})
+		}
+		all = append(all, object{"action": "set-current-schema", "schema-id": id})
 	}
 	if s := c.Spec; s != nil {
 		id := s.ID
@@ -235,8 +238,8 @@ func updates(m *format.Metadata, c format.Change) (all []object) {
 	if len(c.Properties) > 0 {
 		all = append(all, object{"action": "set-properties", "updates": c.Properties})
 	}
-	if len(c.Expired) > 0 {
-		all = append(all, object{"action": "remove-snapshots", "snapshot-ids": c.Expired})
+	for _, id := range c.Expired { // Iceberg 1.8 takes one ID in an update
+		all = append(all, object{"action": "remove-snapshots", "snapshot-ids": []int64{id}})
 	}
 	return all
 }

@@ -34,12 +34,16 @@ var (
 	ErrNoTable = errors.New("the table does not exist")
 	// ErrConflict means that the table has changed. The commit may be that change, if its request was repeated.
 	ErrConflict = errors.New("the table was changed concurrently")
+	// ErrTransforms means that the catalog has refused a partition spec with transforms, as Unity Catalog does.
+	ErrTransforms = errors.New("the catalog refuses this partitioning")
 )
 
 // Catalog has the current version of tables. After any error of Create and Commit, they may have taken effect.
 type Catalog interface {
 	// Read returns the metadata file of a table and its content, and changes nothing.
 	Read(ctx context.Context, name Name) (file string, content []byte, err error)
+	// Tables returns names that include those of all tables of a namespace.
+	Tables(ctx context.Context, namespace string) ([]string, error)
 	// Load is Read for a writer.
 	Load(ctx context.Context, name Name) (Version, error)
 	// Create creates a table unless it exists. The catalog may choose other field IDs.
