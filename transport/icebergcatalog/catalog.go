@@ -1,5 +1,7 @@
-// Package icebergcatalog serves the Iceberg tables of topics as a read-only REST catalog. It keeps no state: the
-// metadata image says which topics have a table, and each request reads the table's current metadata.
+// Package icebergcatalog serves the Iceberg tables of topics as a read-only REST catalog. It keeps no state: each
+// request reads the table's current metadata, which has the ID of its topic. A table is served while that topic exists,
+// also if it is no longer written. The table of a deleted topic is not, since a new topic of that name may belong to
+// other principals.
 //
 // The ACLs of a topic apply to its table and its dead-letter table: DESCRIBE shows them, and READ loads them. The
 // catalog vends no credentials, so the object store decides who can read the data files.
@@ -25,6 +27,9 @@ type Config struct {
 	Image     func() *image.Image
 	// Load returns a table's current metadata file and its URL, or fs.ErrNotExist. If it is nil, there are no tables.
 	Load func(ctx context.Context, namespace, name string) (metadataLocation string, metadataJSON []byte, err error)
+	// List returns names that include those of all tables of a namespace. If it is nil, only the names in the settings
+	// of topics are listed.
+	List func(ctx context.Context, namespace string) ([]string, error)
 	// S3Endpoint and S3Region are passed on to the clients of tables in S3. They may be empty.
 	S3Endpoint, S3Region string
 	Logger               *slog.Logger

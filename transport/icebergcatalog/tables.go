@@ -2,12 +2,14 @@ package icebergcatalog
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -22,15 +24,14 @@ import (
 // loadsAtOnce bounds the tables that one listing reads in parallel.
 const loadsAtOnce = 8
 
-// topics returns the topics that have a table, by its name.
-func (c *catalog) topics() map[string]*image.Topic {
-	out := map[string]*image.Topic{}
-	for t := range c.Image().EachTopic {
-		if config.IsIceberg(t.Config) {
-			out[config.IcebergTableName(t.Name, t.Config)] = t
-		}
-	}
-	return out
+// validName keeps a request from naming a path outside its namespace.
+var validName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,255}$`)
+
+// table is the current metadata of a topic's table.
+type table struct {
+	topic    *image.Topic
+	location string
+	metadata json.RawMessage
 }
 
 func on(t *image.Topic, op protocol.ACLOperation) acl.Action {
@@ -41,67 +42,103 @@ func noTable(namespace, name string) *failure {
 	return &failure{http.StatusNotFound, "NoSuchTableException", "Table does not exist: " + namespace + "." + name}
 }
 
-// load returns the metadata of a topic's table. The table of another topic counts as missing: a deleted topic of the
-// same name may have left it, or iceberg.table.name may point at it.
-func (c *catalog) load(ctx context.Context, namespace string, t *image.Topic) (string, json.RawMessage, *failure) {
-	name := config.IcebergTableName(t.Name, t.Config)
-	if c.Load == nil {
-		return "", nil, noTable(namespace, name)
+// topicOf returns the topic whose ID a table has, or nil.
+func (c *catalog) topicOf(properties map[string]string) *image.Topic {
+	id, err := base64.RawURLEncoding.DecodeString(properties["troupe.topic.id"])
+	if err != nil || len(id) != len(protocol.TopicID{}) {
+		return nil
 	}
-	var table struct{ Properties map[string]string }
+	t, _ := c.Image().TopicByID(protocol.TopicID(id))
+	return t
+}
+
+// load finds a table's topic by the table's own record, since iceberg.table.name may point at that of another topic.
+func (c *catalog) load(ctx context.Context, namespace, name string) (table, *failure) {
+	if c.Load == nil || c.checkNamespace(namespace) != nil || !validName.MatchString(name) {
+		return table{}, noTable(namespace, name)
+	}
+	var parsed struct{ Properties map[string]string }
 	location, metadata, err := c.Load(ctx, namespace, name)
 	if err == nil {
-		err = json.Unmarshal(metadata, &table)
+		err = json.Unmarshal(metadata, &parsed)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		if ctx.Err() == nil {
-			c.Logger.Warn("the Iceberg catalog cannot load a table", slog.String("table", namespace+"."+name),
-				slog.Any("error", err))
-		}
-		return "", nil, &failure{http.StatusServiceUnavailable, "ServiceUnavailableException", // err may name a bucket
+		c.warn(ctx, "the Iceberg catalog cannot load a table", slog.String("table", namespace+"."+name), err)
+		return table{}, &failure{http.StatusServiceUnavailable, "ServiceUnavailableException", // err may name a bucket
 			"Cannot load the table " + namespace + "." + name + ": the broker's log has the reason"}
 	}
-	if table.Properties["troupe.topic.id"] != t.ID.String() {
-		return "", nil, noTable(namespace, name)
+	t := c.topicOf(parsed.Properties)
+	if t == nil {
+		return table{}, noTable(namespace, name)
 	}
-	return location, metadata, nil
+	return table{t, location, metadata}, nil
+}
+
+func (c *catalog) warn(ctx context.Context, message string, subject slog.Attr, err error) {
+	if ctx.Err() == nil {
+		c.Logger.Warn(message, subject, slog.Any("error", err))
+	}
+}
+
+// candidates returns the names that may be tables. Those that are true are named by a topic that the caller may see,
+// so that a listing must fail rather than lack them. The others may be anybody's, in an external catalog.
+func (c *catalog) candidates(r *http.Request, namespace string) map[string]bool {
+	names := map[string]bool{}
+	if c.List != nil {
+		listed, err := c.List(r.Context(), namespace)
+		if err != nil {
+			c.warn(r.Context(), "the Iceberg catalog cannot list tables", slog.String("namespace", namespace), err)
+		}
+		for _, name := range listed {
+			names[name] = false
+		}
+	}
+	for t := range c.Image().EachTopic {
+		_, hasSetting := config.Find(t.Config, config.IcebergEnable)
+		if hasSetting && httpauth.CallerOf(r).Allowed(on(t, protocol.ACLDescribe)) {
+			names[config.IcebergTableName(t.Name, t.Config)] = true
+		}
+	}
+	return names
 }
 
 func (c *catalog) listTables(r *http.Request) (object, *failure) {
-	namespace, topics := r.PathValue("namespace"), c.topics()
+	namespace := r.PathValue("namespace")
 	if f := c.checkNamespace(namespace); f != nil {
 		return nil, f
 	}
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(topics)), func(name string) bool {
-		return !httpauth.CallerOf(r).Allowed(on(topics[name], protocol.ACLDescribe))
-	})
+	names := c.candidates(r, namespace)
 	identifiers := []object{}
-	for batch := range slices.Chunk(names, loadsAtOnce) {
+	listed := map[string]bool{} // by location, since an external catalog may take two spellings of a name
+	for batch := range slices.Chunk(slices.Sorted(maps.Keys(names)), loadsAtOnce) {
+		var tables [loadsAtOnce]table
 		var failures [loadsAtOnce]*failure
 		var wait sync.WaitGroup
 		for i, name := range batch {
-			wait.Go(func() { _, _, failures[i] = c.load(r.Context(), namespace, topics[name]) })
+			wait.Go(func() { tables[i], failures[i] = c.load(r.Context(), namespace, name) })
 		}
 		wait.Wait()
 		for i, name := range batch {
-			if f := failures[i]; f == nil {
-				identifiers = append(identifiers, object{"namespace": []string{namespace}, "name": name})
-			} else if f.Code != http.StatusNotFound {
+			switch t, f := tables[i], failures[i]; {
+			case f != nil && f.Code != http.StatusNotFound && names[name]:
 				return nil, f
+			case f == nil && !listed[t.location] && httpauth.CallerOf(r).Allowed(on(t.topic, protocol.ACLDescribe)):
+				listed[t.location] = true
+				identifiers = append(identifiers, object{"namespace": []string{namespace}, "name": name})
 			}
 		}
 	}
 	return object{"identifiers": identifiers}, nil
 }
 
-// topicOf returns the topic of the table that a request names. Without DESCRIBE, it fails as if there were none.
-func (c *catalog) topicOf(r *http.Request, request string) (*image.Topic, *failure) {
+// tableOf returns the table that a request names. Without DESCRIBE on its topic, it fails as if there were none.
+func (c *catalog) tableOf(r *http.Request, request string) (table, *failure) {
 	namespace, name := r.PathValue("namespace"), r.PathValue("table")
-	t := c.topics()[name]
-	if t == nil || c.checkNamespace(namespace) != nil || !authorize(r, request, on(t, protocol.ACLDescribe)) {
-		return nil, noTable(namespace, name)
+	t, f := c.load(r.Context(), namespace, name)
+	if f == nil && !authorize(r, request, on(t.topic, protocol.ACLDescribe)) {
+		f = noTable(namespace, name)
 	}
-	return t, nil
+	return t, f
 }
 
 // authorize audits a denial.
@@ -115,29 +152,34 @@ func authorize(r *http.Request, request string, want acl.Action) bool {
 }
 
 func (c *catalog) findTable(r *http.Request) (object, *failure) {
-	t, f := c.topicOf(r, "IcebergTableExists")
-	if f == nil {
-		_, _, f = c.load(r.Context(), r.PathValue("namespace"), t)
-	}
+	_, f := c.tableOf(r, "IcebergTableExists")
 	return nil, f
 }
 
 func (c *catalog) loadTable(r *http.Request) (object, *failure) {
 	const request = "IcebergLoadTable"
-	t, f := c.topicOf(r, request)
+	t, f := c.tableOf(r, request)
 	if f != nil {
 		return nil, f
 	}
-	if !authorize(r, request, on(t, protocol.ACLRead)) {
-		return nil, forbidden("Not authorized: the request needs READ on topic " + t.Name)
+	if !authorize(r, request, on(t.topic, protocol.ACLRead)) {
+		return nil, forbidden("Not authorized: the request needs READ on topic " + t.topic.Name)
 	}
-	location, metadata, f := c.load(r.Context(), r.PathValue("namespace"), t)
-	properties, inS3 := object{}, strings.HasPrefix(location, "s3")
-	if inS3 && c.S3Endpoint != "" {
+	return object{"metadata-location": t.location, "metadata": t.metadata, "config": c.storeProperties(r, t)}, nil
+}
+
+// storeProperties tells a client where the store is. DuckDB gets none: it makes a secret without keys of any such
+// property, which then hides the user's own secret (duckdb/duckdb-iceberg, GetVendedCredentials).
+func (c *catalog) storeProperties(r *http.Request, t table) object {
+	properties := object{}
+	if !strings.HasPrefix(t.location, "s3") || strings.Contains(strings.ToLower(r.UserAgent()), "duckdb") {
+		return properties
+	}
+	if c.S3Endpoint != "" {
 		properties["s3.endpoint"], properties["s3.path-style-access"] = c.S3Endpoint, "true"
 	}
-	if inS3 && c.S3Region != "" {
+	if c.S3Region != "" {
 		properties["s3.region"] = c.S3Region
 	}
-	return object{"metadata-location": location, "metadata": metadata, "config": properties}, f
+	return properties
 }

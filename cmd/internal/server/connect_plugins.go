@@ -48,6 +48,6 @@ func (b *broker) newTables(clock env.Clock) tableWriter {
 		return tableWriter{}
 	}
 	service := tables.New(b.settings, clock, b.log)
-	b.loadTable = service.Metadata
+	b.loadTable, b.listTables = service.Metadata, service.Tables
 	return tableWriter{service.Statuses, service.Run}
 }

@@ -37,7 +37,7 @@ func (b *broker) catalogServices() []node.Service {
 		Handler: func(n *node.Node) http.Handler {
 			return icebergcatalog.NewHandler(icebergcatalog.Config{
 				Namespace: s.String(config.IcebergNamespace), Image: n.Images().Load, Load: b.loadTable, Logger: b.log,
-				S3Endpoint: s3[connection.Endpoint].Text, S3Region: s3[connection.Region].Text,
+				List: b.listTables, S3Endpoint: s3[connection.Endpoint].Text, S3Region: s3[connection.Region].Text,
 			})
 		},
 	}}

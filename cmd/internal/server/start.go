@@ -228,6 +228,8 @@ type broker struct {
 
 	// loadTable is icebergcatalog.Config.Load. It must be set before the node starts; nil serves no tables.
 	loadTable func(ctx context.Context, namespace, name string) (location string, metadata []byte, err error)
+	// listTables is icebergcatalog.Config.List.
+	listTables func(ctx context.Context, namespace string) ([]string, error)
 }
 
 func newBroker(a *shell.App, settings *config.Broker) *broker {
