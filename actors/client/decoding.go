@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -18,6 +19,8 @@ type decoding struct {
 	cursor   record.Cursor
 	estimate int  // of the records that are left
 	full     bool // take has stopped at decodedMax, and leaves the rest to another fetch
+	batchMax int  // bytes of a decompressed batch; 0 is record.DecompressedMax
+	takeMax  int  // replaces decodedMax, unless it is 0
 }
 
 // newDecoding checks that batches has only whole batches.
@@ -59,12 +62,12 @@ func (d *decoding) take(out []protocol.Record, n int) (_ []protocol.Record, rest
 		if b == nil {
 			return out, math.MaxInt64, nil
 		}
-		d.full = bytes >= decodedMax
+		d.full = bytes >= cmp.Or(d.takeMax, decodedMax)
 		if len(out) == n || d.full {
 			return out, b.BaseOffset(), nil
 		}
 		d.batches = d.batches[len(b):]
-		d.cursor, err = b.Cursor(nil) // the records keep the memory of its decoder
+		d.cursor, err = b.Cursor(&record.Decoder{Limit: d.batchMax}) // the records keep the memory of its decoder
 		if err != nil {
 			return nil, 0, err
 		}

@@ -26,3 +26,30 @@ func Decode(m *protocol.RecordsFetched) (records []protocol.Record, next int64, 
 	records, rest, err := decode(m.Batches, m.Offset, m.Aborted)
 	return records, min(m.Next, rest), err
 }
+
+// DecodeInSteps is Decode within a bound on memory. It calls visit with a few records at a time, which are valid until
+// that returns. It returns record.ErrTooLarge for a batch that decompresses to more than batchMax bytes.
+func DecodeInSteps(m *protocol.RecordsFetched, batchMax int, visit func([]protocol.Record) error,
+) (next int64, _ error) {
+	const stepRecords, stepBytes = 1024, 1 << 20
+	d, err := newDecoding(m.Batches, m.Offset, m.Aborted)
+	if err != nil {
+		return 0, err
+	}
+	d.batchMax, d.takeMax = batchMax, stepBytes
+	var records []protocol.Record
+	for bytes := 0; ; {
+		clear(records)
+		if records, next, err = d.take(records[:0], stepRecords); err != nil {
+			return 0, err
+		} else if err := visit(records); err != nil {
+			return 0, err
+		}
+		for i := range records {
+			bytes += records[i].Size()
+		}
+		if next == math.MaxInt64 || bytes >= decodedMax && d.cursor.Left() == 0 {
+			return min(m.Next, next), nil
+		}
+	}
+}

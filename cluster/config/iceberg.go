@@ -84,6 +84,9 @@ var brokerIcebergKeys = []Key{
 	{Name: IcebergNamespace, Type: String, Default: "kafka", Enforced: true,
 		Valid: matching(`^[a-z0-9_]+$`, "lower-case ASCII letters, digits and underscores"),
 		Doc:   "Namespace of the Iceberg tables; that of dead-letter tables has the suffix _dlq."},
+	{Name: "iceberg.memory.bytes", Type: Long, Default: "0", Valid: atLeast(0), Enforced: true,
+		Doc: "Bytes that the Iceberg tables of the broker hold in memory, at least 8 MiB; 0 is 128 MiB, or an eighth " +
+			"of a lower memory limit."},
 	{Name: "iceberg.catalog.listeners", Type: List, Default: "", Enforced: true,
 		Doc: "URLs of the built-in read-only Iceberg REST catalog, such as http://127.0.0.1:8181, or empty to " +
 			"disable it; https uses the ssl settings, which can be overridden with the prefix listener.name.iceberg."},

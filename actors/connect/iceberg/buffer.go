@@ -2,26 +2,33 @@ package iceberg
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
+	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
 )
 
-// Bounds of memory, in bytes. At a bound the largest partition is written as a file.
+// Bounds of memory, in bytes. At a bound the largest partition is written as a file. memory.go has those of all tables.
 const (
 	// bufferExtra is what a table may buffer beyond one file of the target size.
 	bufferExtra = 8 << 20
-	// lakeBufferMax bounds all tables together, apart from bufferMin for each and one file of a large target size.
-	lakeBufferMax = 128 << 20
-	bufferMin     = 1 << 20
+	// A file takes fileCost, and columnCost for each column, from its first row until its commit.
+	fileCost, columnCost = 1 << 10, 256
+	// keyCost is for a rowKey in a slice that grows.
+	keyCost = 48
+	// keyedRowsMax bounds the rows of a file in upsert mode, whose keys are read at once.
+	keyedRowsMax = 1 << 20
 	// A partition keeps its rows as they are until they have encodeMin bytes, because an encoder takes about
-	// encoderCost besides its output. At most encodersMax partitions have one.
-	encodeMin   = 2 << 20
-	encoderCost = 6 << 20
-	encodersMax = 4
+	// encoderCost, and encoderColumnCost for each column, besides its output.
+	// At most encodersMax partitions have one.
+	encodeMin         = 2 << 20
+	encoderCost       = 6 << 20
+	encoderColumnCost = 4 << 10
+	encodersMax       = 4
 	// sizeEvery is after how many bytes of rows an encoder is asked for its size.
 	sizeEvery = 64 << 10
 )
@@ -38,6 +45,7 @@ type buffer struct {
 	unstored []*table.NewFile
 	full     []*file // open files that have reached the target size
 	bytes    int64   // of open
+	kept     int64   // bytes that only a commit releases
 	encoders int
 
 	partition []any // scratch
@@ -61,7 +69,7 @@ type file struct {
 
 func newBuffer(w *writer, t, governor *table.Table) *buffer {
 	return &buffer{
-		lake: w.lake, table: t, governor: governor, target: w.task.Config.Int("iceberg.target.file.bytes"),
+		lake: w.lake, table: t, governor: governor, target: w.targetSize(),
 		open: map[string]*file{},
 	}
 }
@@ -83,20 +91,31 @@ func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err
 	}
 	b.partition, b.key = partition, format.AppendPartitionKey(b.key[:0], partition)
 	f := b.open[string(b.key)]
+	var footprint int64
+	if f == nil || f.out == nil || size*int64(b.layout.Columns) > 1<<20 { // otherwise it is small and is not kept
+		footprint = size + parquet.Footprint(b.layout.Row, row)
+	}
+	if most := b.lake.memory.batchMax + 2*size; footprint > most {
+		return nil, unfit(fmt.Errorf("the row takes %d bytes of memory, and the limit is %d", footprint, most))
+	}
 	if f == nil {
+		b.kept += fileCost + columnCost*int64(b.layout.Columns)
 		f = &file{key: string(b.key), partition: slices.Clone(partition)}
 		b.open[f.key] = f
 	}
 	if key != nil {
 		f.keys = append(f.keys, *key)
+		b.kept += keyCost
+		if len(f.keys) == keyedRowsMax && !slices.Contains(b.full, f) {
+			b.full = append(b.full, f)
+		}
 	}
 	f.rows = append(f.rows, row)
 	if f.out != nil {
 		f.unsized += size + 64
 		return f, b.encode(f)
 	}
-	const cellCost = 48
-	b.resize(f, f.bytes+3*size+cellCost*int64(len(row.Values)))
+	b.resize(f, f.bytes+footprint)
 	if f.bytes >= min(encodeMin, b.target) && b.encoders < encodersMax {
 		return f, b.encode(f)
 	}
@@ -104,7 +123,6 @@ func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err
 }
 
 func (b *buffer) resize(f *file, bytes int64) {
-	b.lake.buffered.Add(bytes - f.bytes)
 	b.bytes, f.bytes = b.bytes+bytes-f.bytes, bytes
 }
 
@@ -126,7 +144,7 @@ func (b *buffer) encode(f *file) (err error) {
 	f.rows = f.rows[:0]
 	if f.unsized >= sizeEvery {
 		size := f.out.Size()
-		b.resize(f, size+min(encoderCost, 2*size))
+		b.resize(f, size+min(encoderCost, 2*size)+encoderColumnCost*int64(b.layout.Columns))
 		f.unsized = 0
 		if size >= b.target && !slices.Contains(b.full, f) {
 			b.full = append(b.full, f)
@@ -155,22 +173,26 @@ func (b *buffer) trim(ctx context.Context) error {
 	if b == nil {
 		return nil
 	}
-	for len(b.full) > 0 || b.bytes > b.target+bufferExtra ||
-		b.bytes > bufferMin && b.lake.buffered.Load() > max(lakeBufferMax, b.target+bufferExtra) {
-		var largest *file
-		for _, f := range b.open {
-			if largest == nil || f.bytes > largest.bytes {
-				largest = f
-			}
-		}
-		if len(b.full) > 0 {
-			largest = b.full[0]
-		}
-		if err := b.finish(largest); err != nil {
+	for len(b.full) > 0 || b.bytes > b.target+bufferExtra {
+		if err := b.finishLargest(); err != nil {
 			return err
 		}
 	}
 	return b.upload(ctx)
+}
+
+// finishLargest completes a file that is full, or else the largest. There must be an open one.
+func (b *buffer) finishLargest() error {
+	if len(b.full) > 0 {
+		return b.finish(b.full[0])
+	}
+	var largest *file
+	for _, f := range b.open {
+		if largest == nil || f.bytes > largest.bytes {
+			largest = f
+		}
+	}
+	return b.finish(largest)
 }
 
 func (b *buffer) upload(ctx context.Context) (err error) {
@@ -195,6 +217,14 @@ func (b *buffer) store(ctx context.Context) error {
 	return b.upload(ctx)
 }
 
+// footprint returns the bytes in memory. b may be nil.
+func (b *buffer) footprint() int64 {
+	if b == nil {
+		return 0
+	}
+	return b.bytes + b.kept
+}
+
 // complete returns the files that have been written. b may be nil.
 func (b *buffer) complete() (files []*table.NewFile) {
 	for i := range b.count() {
@@ -213,8 +243,7 @@ func (b *buffer) count() int {
 // reset forgets the batch. b may be nil.
 func (b *buffer) reset() {
 	if b != nil {
-		b.lake.buffered.Add(-b.bytes)
-		clear(b.open)
+		b.open, b.kept = map[string]*file{}, 0
 		b.files, b.unstored, b.full, b.bytes, b.encoders = nil, nil, nil, 0, 0
 	}
 }

@@ -10,6 +10,7 @@
 //
 //   - values.go decodes it, and internal/columns converts it to a row, after binding.go has extended the schema.
 //   - buffer.go collects the rows of each table partition, and writes Parquet files.
+//   - memory.go keeps the batches and caches of all tables within one budget.
 //   - upsert.go finds the rows that it replaces, and deadletters.go takes it if it does not fit.
 //   - writer.go follows the offsets, and commit.go commits them with the files through internal/table.
 //

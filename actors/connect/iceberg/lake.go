@@ -52,6 +52,8 @@ type LakeConfig struct {
 	Restore string
 	// Owner, unless nil, keeps copies of the cluster from writing to its tables.
 	Owner Owner
+	// MemoryLimit is that of the process in bytes, or 0. It applies unless Settings has iceberg.memory.bytes.
+	MemoryLimit int64
 }
 
 // Lake is the catalog, the store and the registry that tables share. It is safe for concurrent use.
@@ -66,7 +68,7 @@ type Lake struct {
 	schemas            *codec.Codec
 	signing            *awsauth.Provider // nil without SigV4
 	now                func() int64      // for maintenance; nil except in tests
-	buffered           atomic.Int64      // bytes of the rows of all tables that are in memory
+	memory             *memory
 }
 
 // NewLake validates a configuration. It makes no request.
@@ -74,7 +76,7 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 	s := lakeSettings.Filled(c.Settings)
 	l := &Lake{
 		namespace: s.Text("iceberg.namespace"), external: s.Text(restURL) != "", files: catalog.NewFiles(c.Store),
-		restore: c.Restore, owner: c.Owner,
+		restore: c.Restore, owner: c.Owner, memory: newMemory(s.Int(memorySetting), c.MemoryLimit),
 	}
 	l.registry, err = registryOf(s, c.Registry)
 	if err != nil {

@@ -309,11 +309,11 @@ func TestMemoryIsBoundedWithManyPartitions(t *testing.T) {
 	}
 	d, err := w.start()
 	w.check(errors.Join(err, d.read()))
-	if got := w.lake.buffered.Load(); got <= 0 || got > 65536+bufferExtra+4096 {
+	if got := d.writers[topic].rows.bytes; got <= 0 || got > 65536+bufferExtra+4096 {
 		t.Errorf("%d bytes are buffered", got)
 	}
 	w.check(d.flush())
-	if status, _ := d.Status(topic); status.Rows != rows || w.lake.buffered.Load() != 0 {
-		t.Errorf("%d rows, and %d bytes are buffered", status.Rows, w.lake.buffered.Load())
+	if status, _ := d.Status(topic); status.Rows != rows || w.lake.memory.batches.Load() != 0 {
+		t.Errorf("%d rows, and %d bytes are buffered", status.Rows, w.lake.memory.batches.Load())
 	}
 }

@@ -75,6 +75,8 @@ var lakeSettings = connect.Settings{
 		Doc: "URLs of the schema registry, for values that no converter has decoded."},
 	{Name: "iceberg.schema.registry.basic.auth.user.info", Type: connect.Password, Group: "Schemas",
 		Doc: "USER:PASSWORD of the registry."},
+	{Name: memorySetting, Type: connect.Long, Default: "0", Valid: connect.AtLeast(0), Group: "Table",
+		Doc: "Bytes that the tables of a task hold in memory, at least 8 MiB; 0 is 128 MiB, or one larger file."},
 }
 
 // storeSettings have the names of the S3 connectors.

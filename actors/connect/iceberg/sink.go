@@ -26,6 +26,7 @@ type TableSink struct {
 	ownsLake bool
 	task     connect.SinkTask
 	writers  map[string]*writer
+	held     int64 // bytes of their batches
 	// failed is returned by every call. It is set once rows are dropped that the offsets have passed.
 	failed error
 }
@@ -47,7 +48,7 @@ func (s *TableSink) Start(_ context.Context, task connect.SinkTask) (err error) 
 // Stop implements connect.Sink.
 func (s *TableSink) Stop() {
 	for _, w := range s.writers {
-		w.discard()
+		s.release(w)
 	}
 	if s.ownsLake {
 		s.lake.Close()
@@ -89,6 +90,7 @@ func (s *TableSink) Open(ctx context.Context, partitions []connect.Partition) (m
 			s.writers[topic] = newWriter(s.lake, s.task, topic)
 		}
 		err := s.writers[topic].open(ctx, numbers, starts)
+		s.settle(s.writers[topic])
 		if errors.Is(err, connect.ErrRetriable) { // a worker does not repeat Open
 			return nil, fmt.Errorf("%w: %w", err, connect.ErrRedeliver)
 		} else if err != nil {
@@ -108,11 +110,23 @@ func (s *TableSink) Put(ctx context.Context, records []connect.Record) error {
 		if r.Topic != r.Original.Topic {
 			return s.classify(fmt.Errorf("a transform has renamed the topic %s: use %s", r.Original.Topic, tableName))
 		}
-		if err := s.writers[r.Topic].put(ctx, records[i:]); err != nil {
+		if err := s.put(ctx, records[i:]); err != nil {
 			return s.classify(err)
 		}
 	}
 	return nil
+}
+
+// put takes the first of the records, within the budget of memory.
+func (s *TableSink) put(ctx context.Context, records []connect.Record) error {
+	if err := s.lake.memory.checkSize(&records[0]); err != nil {
+		return err
+	} else if err := s.relieve(ctx); err != nil {
+		return err
+	}
+	w := s.writers[records[0].Topic]
+	defer s.settle(w)
+	return w.put(ctx, records)
 }
 
 // Advance implements connect.Tracker.
@@ -128,6 +142,9 @@ func (s *TableSink) Deleted(p connect.Partition, start int64) error {
 	return s.writers[p.Topic].deleted(p.Partition, start)
 }
 
+// loadedMax is how many tables may keep their snapshots in memory from their flush to their maintenance.
+const loadedMax = 8
+
 // Flush implements connect.Sink. It also maintains the tables.
 func (s *TableSink) Flush(ctx context.Context) (map[connect.Partition]int64, error) {
 	if s.failed != nil {
@@ -136,7 +153,11 @@ func (s *TableSink) Flush(ctx context.Context) (map[connect.Partition]int64, err
 	offsets := map[connect.Partition]int64{}
 	for _, topic := range slices.Sorted(maps.Keys(s.writers)) {
 		w := s.writers[topic]
-		if err := w.flush(ctx); err != nil {
+		err := w.flush(ctx)
+		if err != nil || len(s.writers) > loadedMax {
+			s.settle(w)
+		}
+		if err != nil {
 			return nil, s.classify(fmt.Errorf("table %s: %w", w.name, err))
 		}
 		for partition, at := range w.partitions {
@@ -145,6 +166,8 @@ func (s *TableSink) Flush(ctx context.Context) (map[connect.Partition]int64, err
 	}
 	for _, w := range s.writers {
 		w.maintain(ctx)
+		w.upserts.trimCaches()
+		s.settle(w)
 	}
 	return offsets, nil
 }
@@ -161,7 +184,7 @@ func (s *TableSink) Close(_ context.Context, partitions []connect.Partition) err
 		}
 		delete(w.partitions, p.Partition)
 		if len(w.partitions) == 0 {
-			w.discard()
+			s.release(w)
 			delete(s.writers, p.Topic)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -15,10 +14,7 @@ import (
 
 // The writer keeps no index from keys to rows, which every other commit to the table would invalidate. A commit scans
 // the keys of all data files for those that the batch has changed. Files never change, so their keys are cached.
-const (
-	changesMax    = 500_000   // keys of a batch, and deletes that are remembered after it
-	cachedKeysMax = 8_000_000 // rows of 32 bytes; the keys of further files are read at each commit
-)
+const changesMax = 500_000 // keys of a batch, and deletes that are remembered after it
 
 type keyHash [16]byte
 
@@ -227,59 +223,20 @@ func (u *upserts) scan(ctx context.Context, f format.File, wanted func(keyHash) 
 	if len(u.changes) == 0 {
 		return nil, nil
 	}
-	keys, err := u.keysOf(ctx, f)
-	if err != nil {
-		return nil, err
-	}
 	loaded := false
-	for position := range keys {
-		if !wanted(keys[position].hash) {
-			continue
-		}
+	err := u.eachKey(ctx, f, wanted, func(position int64, key rowKey) (err error) {
 		if !loaded {
 			if deleted, err = u.table.Deleted(ctx, f); err != nil {
-				return nil, err
+				return err
 			}
 			loaded = true
 		}
-		if _, gone := slices.BinarySearch(deleted, int64(position)); !gone {
-			visit(int64(position), keys[position])
+		if _, gone := slices.BinarySearch(deleted, position); !gone {
+			visit(position, key)
 		}
-	}
-	return deleted, nil
-}
-
-func (u *upserts) keysOf(ctx context.Context, f format.File) ([]rowKey, error) {
-	if keys, ok := u.keys[f.Path]; ok {
-		return keys, nil
-	}
-	ids, err := columnIDs(u.table, columns.Key, columns.Partition, columns.Timestamp)
-	if err != nil {
-		return nil, err
-	}
-	keys := make([]rowKey, f.Records)
-	err = u.table.ReadColumns(ctx, f, ids, func(_ int, row int64, v any) (err error) {
-		switch v := v.(type) {
-		case []byte:
-			keys[row].hash, err = u.hash(ctx, v)
-		case int32:
-			keys[row].partition = v
-		case int64:
-			keys[row].timestamp = v / 1000
-		}
-		return err
+		return nil
 	})
-	if err != nil {
-		return nil, fmt.Errorf("finding the rows to replace: %w", err)
-	}
-	u.cache(f.Path, keys)
-	return keys, nil
-}
-
-func (u *upserts) cache(path string, keys []rowKey) {
-	if _, ok := u.keys[path]; !ok && u.cached+len(keys) <= cachedKeysMax {
-		u.keys[path], u.cached = keys, u.cached+len(keys)
-	}
+	return deleted, err
 }
 
 // committed ends the batch.
@@ -306,6 +263,7 @@ func (u *upserts) committed() {
 		}
 	}
 	u.changes, u.truncated = map[keyHash]change{}, false
+	u.trimCaches()
 }
 
 // keysKey is the table property that says how keys are compared. Those of Debezium are compared by their fields,

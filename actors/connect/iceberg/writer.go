@@ -46,6 +46,7 @@ type writer struct {
 	dead    deadLetters
 	batch   batch
 	erasure erasure
+	charged charge
 
 	commits, failures int64
 	maintenanceError  error
@@ -169,7 +170,8 @@ func (w *writer) checkTopic(ctx context.Context) error {
 func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table, error) {
 	c := table.Config{
 		Catalog: w.lake.catalog, Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
-		Target: w.task.Config.Int("iceberg.target.file.bytes"), ShortSummaries: w.hasShortSummaries, Now: w.lake.now,
+		Target: w.targetSize(), Maintenance: w.lake.memory.maintenance,
+		ShortSummaries: w.hasShortSummaries, Now: w.lake.now,
 	}
 	if name == w.name { // a new one would lack what the topic has deleted, and the cause may be an unmounted volume
 		c.Vanished = connect.Retriable(fmt.Errorf("the table %s has disappeared: put it back, or turn iceberg.enable "+
@@ -212,6 +214,7 @@ func (w *writer) load(ctx context.Context) error {
 			return err
 		}
 		w.upserts = newUpserts(w, settings, t.Checkpoint.Time)
+		t.RowsMax = keyedRowsMax
 	}
 	w.table, w.rows = t, newBuffer(w, t, t)
 	return nil
@@ -387,6 +390,9 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s.Files, s.Skipped, s.LastCommit = int64(len(t.Data)), t.Checkpoint.Skipped, t.Checkpoint.Time
 	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings, formatWarnings(t.Metadata, w.task.Config))
 	if warning := w.lake.warning(); warning != "" {
+		s.Warnings = append(s.Warnings, warning)
+	}
+	if warning := w.memoryWarning(); warning != "" {
 		s.Warnings = append(s.Warnings, warning)
 	}
 	if w.erasure.warning != "" {

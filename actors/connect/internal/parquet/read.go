@@ -37,8 +37,9 @@ func NewReader(file io.ReaderAt, size int64, room int) (_ *Reader, err error) {
 	return newReader(file, size, room, false)
 }
 
-func newReader(file io.ReaderAt, size int64, room int, table bool) (*Reader, error) {
-	f, err := parquet.OpenFile(file, size, parquet.SkipPageIndex(!table), parquet.SkipBloomFilters(true))
+func newReader(file io.ReaderAt, size int64, room int, table bool, options ...parquet.FileOption) (*Reader, error) {
+	options = append(options, parquet.SkipPageIndex(!table), parquet.SkipBloomFilters(true))
+	f, err := parquet.OpenFile(file, size, options...)
 	if err != nil {
 		return nil, err
 	}

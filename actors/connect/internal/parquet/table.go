@@ -242,6 +242,43 @@ func NewTableReader(file io.ReaderAt, size int64) (_ *Reader, err error) {
 	return newReader(file, size, math.MaxInt, true)
 }
 
+// NewRangedTableReader is NewTableReader for a file whose reads are slow. It buffers some bytes of each column.
+func NewRangedTableReader(file io.ReaderAt, size int64, buffer int) (_ *Reader, err error) {
+	defer damaged(&err)
+	return newReader(file, size, math.MaxInt, true, parquet.SkipMagicBytes(true), parquet.OptimisticRead(true),
+		parquet.ReadBufferSize(min(max(buffer, 4<<10), columnReadMax)))
+}
+
+// Columns returns how many a schema has in a file.
+func Columns(s *connect.Schema) int { return leaves(s) }
+
+// Footprint estimates the bytes that a value of a table takes in memory, and in a writer. There a null takes a cell in
+// each of its columns.
+func Footprint(s *connect.Schema, v any) (bytes int64) {
+	const cell = 40
+	switch v := v.(type) {
+	case nil:
+		return cell * int64(leaves(s))
+	case string:
+		bytes = int64(len(v))
+	case []byte:
+		bytes = int64(len(v))
+	case *connect.Struct:
+		for i, f := range s.Fields {
+			bytes += Footprint(f.Schema, v.Values[i])
+		}
+	case []any:
+		for _, element := range v {
+			bytes += Footprint(s.Element, element)
+		}
+	case Entries:
+		for i := range v.Keys {
+			bytes += Footprint(s.Key, v.Keys[i]) + Footprint(s.Element, v.Values[i])
+		}
+	}
+	return cell + bytes
+}
+
 // SkipTo makes row, counted from 0, the next that is read.
 func (r *Reader) SkipTo(row int64) (err error) {
 	defer damaged(&err)

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,9 @@ type runner struct {
 	cancel   func()
 	polled   chan struct{} // report has new ends
 	report   report
+
+	failed   bool          // the last session did, and there has been no flush since
+	patience time.Duration // of its turns
 }
 
 func newRunner(s *Service, t *image.Topic, settings connect.Config) *runner {
@@ -42,7 +46,7 @@ func newRunner(s *Service, t *image.Topic, settings connect.Config) *runner {
 	interval := min(settings.Int("iceberg.commit.interval.ms"), year)
 	r := &runner{
 		service: s, topic: t.Name, settings: settings, interval: time.Duration(interval) * time.Millisecond,
-		source: source{s.node, s.clock, t.ID, settings}, polled: make(chan struct{}, 1),
+		source: source{s.node, s.clock, t.ID, settings}, polled: make(chan struct{}, 1), patience: patienceMin,
 		log: slog.New(&onceHandler{s.log.Handler(), new(sync.Map)}).With("topic", t.Name),
 	}
 	r.report.table = protocol.TableStatus{
@@ -66,6 +70,10 @@ func (r *runner) run(ctx context.Context) {
 		r.report.update(func() { r.report.earlier = r.report.table })
 		if !errors.Is(err, errStarting) {
 			r.setProblem(err)
+			r.failed = true
+		}
+		if errors.Is(err, errEvicted) {
+			r.patience = min(2*r.patience, patienceMax)
 		}
 		if !isTransient(err) {
 			backoff = stoppedBackoff
@@ -123,12 +131,16 @@ func (r *runner) session(ctx context.Context) (err error) {
 	if err := r.checkBranch(); err != nil {
 		return err
 	}
-	s := &session{runner: r, sink: lake.NewSink()}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	s := &session{runner: r, lake: lake, sink: lake.NewSink(), evict: cancel}
+	defer s.endTurn() // after the sink has released its memory
 	defer s.sink.Stop()
 	if err := s.sink.Start(ctx, connect.SinkTask{Config: r.settings, Log: r.log, Topics: &r.source}); err != nil {
 		return err
 	}
-	return s.run(ctx)
+	err = s.run(ctx)
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // onceHandler logs each message of connect.Warn once, as a Connect worker does.

@@ -35,6 +35,7 @@ type Service struct {
 	settings *config.Broker
 	clock    env.Clock // the node's
 	log      *slog.Logger
+	turns    *turns
 
 	mu       sync.Mutex
 	node     *node.Node    // nil before Run
@@ -46,7 +47,9 @@ type Service struct {
 
 // New returns a service that does nothing until Run.
 func New(settings *config.Broker, clock env.Clock, log *slog.Logger) *Service {
-	return &Service{settings: settings, clock: clock, log: log, runners: map[protocol.TopicID]*runner{}}
+	return &Service{
+		settings: settings, clock: clock, log: log, turns: newTurns(), runners: map[protocol.TopicID]*runner{},
+	}
 }
 
 // Run writes tables until ctx ends. What is not committed then is read again.
@@ -56,6 +59,7 @@ func (s *Service) Run(ctx context.Context, n *node.Node) {
 	s.mu.Unlock()
 	var running sync.WaitGroup
 	for seen := (*image.Image)(nil); ctx.Err() == nil; sleep.For(ctx, metadataInterval) {
+		s.turns.tick(time.Now())
 		if img := n.Images().Load(); img != seen {
 			s.reconcile(ctx, img, &running)
 			seen = img
@@ -133,6 +137,8 @@ func (s *Service) openLake() (*iceberg.Lake, error) {
 		settings[config.IcebergURL] = strings.TrimSuffix(s.tiered, "/") + "/iceberg"
 	}
 	c := iceberg.LakeConfig{Settings: settings, Registry: newRegistry(s.node, s.log)}
+	settings["iceberg.memory.bytes"] = fmt.Sprint(b.Int("iceberg.memory.bytes"))
+	c.MemoryLimit = b.Int("memory.limit.bytes")
 	c.Store = restore.TablesStoreConfig(b)
 	if s.tiered != "" && s.inPreviousStore() {
 		c.Store = restore.PreviousStoreConfig(b, "")

@@ -27,6 +27,9 @@ func Project(row *Shape, fields []format.Field, file *connect.Schema) Projection
 	}
 }
 
+// cellsMax bounds the elements of a list times their columns. An element of one byte can have thousands of nulls.
+const cellsMax = 1 << 23
+
 func compile(s *Shape, t format.Type, file *connect.Schema) convert {
 	var c convert
 	switch {
@@ -36,7 +39,13 @@ func compile(s *Shape, t format.Type, file *connect.Schema) convert {
 		c = compileBranches(s, t, file)
 	case s.Kind == format.List && t.Kind == format.List:
 		element := compileField(s.Members[0], t.Fields[0], file.Element)
-		c = func(v any) (any, error) { return convertAll(element, v.([]any), s.scratch) }
+		most := cellsMax / parquet.Columns(file.Element)
+		c = func(v any) (any, error) {
+			if list := v.([]any); len(list) > most {
+				return nil, fmt.Errorf("the list has %d elements, and at most %d fit in memory", len(list), most)
+			}
+			return convertAll(element, v.([]any), s.scratch)
+		}
 	case s.Kind == format.Map && t.Kind == format.Map:
 		c = compileMap(s, t, file)
 	case s.Kind == t.Kind && t.Kind != format.Decimal && s.Read != nil:

@@ -142,7 +142,12 @@ func (m *Metadata) DecodeManifest(manifest Manifest, b []byte) (entries []Entry,
 	if err != nil {
 		return nil, err
 	}
-	records, schema, err := decodeAvro(b)
+	var files []File
+	records, schema, err := decodeAvro(b, func(r object) {
+		file := get(r, "data_file", object{})
+		files = append(files, fileOf(file))
+		r["data_file"] = object{"partition": file["partition"]} // the decoded metrics are large
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -151,11 +156,11 @@ func (m *Metadata) DecodeManifest(manifest Manifest, b []byte) (entries []Entry,
 		id, _ := f.Props["field-id"].(int64)
 		names[id] = f.Name
 	}
-	for _, r := range records {
+	for n, r := range records {
 		file := get(r, "data_file", object{})
 		e := Entry{
 			Status: Status(get(r, "status", int32(0))), SnapshotID: get(r, "snapshot_id", manifest.SnapshotID),
-			FileSequence: get(r, "file_sequence_number", manifest.Sequence), File: fileOf(file),
+			FileSequence: get(r, "file_sequence_number", manifest.Sequence), File: files[n],
 		}
 		e.SpecID, e.Sequence = spec.ID, get(r, "sequence_number", manifest.Sequence)
 		for i, f := range spec.Fields {
@@ -183,7 +188,7 @@ func fileOf(r object) File {
 	}
 	for _, field := range optionalFileFields {
 		if name := field["name"].(string); r[name] != nil {
-			f.Metrics[name] = r[name]
+			f.Metrics[name] = compactMetric[[]byte](compactMetric[int64](r[name]))
 		}
 	}
 	if lower := pathBound(r, "lower_bounds"); f.Target == "" && lower == pathBound(r, "upper_bounds") {
@@ -231,7 +236,7 @@ func ListProperty(b []byte, key string) (string, error) {
 
 // DecodeManifestList is the reverse of EncodeManifestList.
 func DecodeManifestList(b []byte) (manifests []Manifest, err error) {
-	records, schema, err := decodeAvro(b)
+	records, schema, err := decodeAvro(b, func(object) {})
 	if err != nil {
 		return nil, err
 	}
@@ -294,7 +299,8 @@ func encodeAvro(schema object, records []object, header map[string][]byte) ([]by
 	return b.Bytes(), err
 }
 
-func decodeAvro(b []byte) (records []object, _ *avro.Schema, err error) {
+// decodeAvro calls each with every record as soon as it is read.
+func decodeAvro(b []byte, each func(object)) (records []object, _ *avro.Schema, err error) {
 	r, err := ocf.NewReader(bytes.NewReader(b), ocf.WithSchemaOpts(avro.WithLaxNames(nil)))
 	if err != nil {
 		return nil, nil, err
@@ -307,6 +313,7 @@ func decodeAvro(b []byte) (records []object, _ *avro.Schema, err error) {
 		} else if err != nil {
 			return nil, nil, err
 		}
+		each(record)
 		records = append(records, record)
 	}
 }

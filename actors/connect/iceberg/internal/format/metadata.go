@@ -36,6 +36,9 @@ type Metadata struct {
 	MetadataLog     []metadataEntry   `json:"metadata-log"`
 	Refs            map[string]Ref    `json:"refs"`
 
+	// Forgotten has the IDs of the snapshots that WithoutHistory has left out.
+	Forgotten []int64 `json:"-"`
+
 	others map[string]json.RawMessage // such as sort orders and statistics, which pass through
 }
 
@@ -179,6 +182,20 @@ func (m *Metadata) Snapshot(id int64) *Snapshot {
 
 // Current returns the snapshot of the main branch, or nil.
 func (m *Metadata) Current() *Snapshot { return m.Snapshot(m.SnapshotID) }
+
+// WithoutHistory returns a copy with only the current snapshot, which takes far less memory. No commit or deletion may
+// be based on it.
+func (m *Metadata) WithoutHistory() *Metadata {
+	n := *m
+	n.Snapshots, n.SnapshotLog, n.MetadataLog, n.Forgotten = nil, nil, nil, make([]int64, len(m.Snapshots))
+	for i, s := range m.Snapshots {
+		n.Forgotten[i] = s.ID
+		if s.ID == m.SnapshotID {
+			n.Snapshots = []Snapshot{s}
+		}
+	}
+	return &n
+}
 
 // Ancestors returns a snapshot, its parent and so on, up to the first that has expired.
 func (m *Metadata) Ancestors(id int64) (all []*Snapshot) {

@@ -18,6 +18,9 @@ func CheckHistory(earlier, later *format.Metadata) error {
 	for _, s := range earlier.Snapshots {
 		known[s.ID] = true
 	}
+	for _, id := range earlier.Forgotten {
+		known[id] = true
+	}
 	schema, spec := earlier.Schema(), earlier.Spec()
 	otherSnapshot := func(s format.Snapshot) bool { return s.Sequence <= earlier.LastSequence && !known[s.ID] }
 	otherSchema := func(s format.Schema) bool {

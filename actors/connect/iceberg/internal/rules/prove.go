@@ -17,6 +17,9 @@ import (
 // ProveChange fails unless a change continues the main branch of m, whose checkpoint is before, takes back neither an
 // offset nor the floor, and expires only snapshots that may go.
 func ProveChange(m *format.Metadata, before Checkpoint, change format.Change) error {
+	if m.Forgotten != nil {
+		return errNoHistory
+	}
 	if change.Schema != nil &&
 		slices.ContainsFunc(m.Schemas, func(s format.Schema) bool { return s.ID == change.Schema.ID }) {
 		return fmt.Errorf("schema ID %d is in use", change.Schema.ID)
@@ -71,7 +74,10 @@ func proveExpired(m *format.Metadata, expired []int64, floor int64) error {
 	return nil
 }
 
-var errGCDisabled = errors.New("the table has gc.enabled=false")
+var (
+	errGCDisabled = errors.New("the table has gc.enabled=false")
+	errNoHistory  = errors.New("the metadata lacks its earlier snapshots")
+)
 
 // Floor is a promise of the table with a UUID: see BelowFloor.
 type Floor struct {
@@ -87,6 +93,8 @@ func ProveOrphans(m *format.Metadata, current map[string][]format.File, other Fl
 	}
 	if !MayDelete(m) {
 		return errGCDisabled
+	} else if m.Forgotten != nil {
+		return errNoHistory
 	}
 	var committed Checkpoint
 	if err := json.Unmarshal([]byte(m.Properties[CheckpointKey]), &committed); err != nil {

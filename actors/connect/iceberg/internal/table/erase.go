@@ -13,8 +13,8 @@ import (
 
 // Erase rewrites the files whose deleted rows are due, in bounded commits of which none but the first begins after end.
 func (t *Table) Erase(ctx context.Context, e rules.Erasure, end time.Time) (err error) {
-	if e.Bound < 0 || !rules.MayDelete(t.Metadata) {
-		return nil
+	if err := t.recall(ctx); err != nil || e.Bound < 0 || !rules.MayDelete(t.Metadata) {
+		return err
 	}
 	for again := true; again; again = again && time.Now().Before(end) {
 		now := t.now()
@@ -60,6 +60,9 @@ func (t *Table) ErasureObstacles(e rules.Erasure) []string {
 		return t.deletes.count(f) > 0 && e.IsLate(t.deletedSince(f), now)
 	}) {
 		found = append(found, "files with such rows have not been rewritten in time")
+	}
+	if e.Bound >= 0 && t.sweepPutOff != 0 && now-t.sweepPutOff > t.config.Retention.Idle() {
+		found = append(found, "the deletion of orphans waits for that of other tables")
 	}
 	if e.Bound >= 0 && slices.ContainsFunc(t.Data, t.hasForeignDeletes) {
 		found = append(found, "another engine has deleted rows in a way that only it can erase: have it rewrite the "+

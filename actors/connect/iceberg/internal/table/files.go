@@ -40,6 +40,7 @@ type Layout struct {
 	SchemaID, SpecID int
 	Fields           []format.Field
 	Row              *connect.Schema // of rows
+	Columns          int             // in a file
 
 	sources    [][]int // the path to the source of each partition field
 	transforms []format.Transform
@@ -49,6 +50,7 @@ type Layout struct {
 func (t *Table) Layout() (*Layout, error) {
 	schema := t.Schema()
 	l := &Layout{SchemaID: schema.ID, SpecID: t.SpecID, Fields: schema.Fields, Row: columns.FileSchema(schema.Fields)}
+	l.Columns = parquet.Columns(l.Row)
 	for _, f := range t.Spec().Fields {
 		source, path := schema.ByID(f.SourceID)
 		if source == nil {
@@ -140,29 +142,42 @@ func leafIDs(ids []int, s *connect.Schema) []int {
 // Input reads the rows of a data file in a layout.
 type Input struct {
 	path    string
+	ranges  catalog.Ranges
 	reader  *parquet.Reader
 	layout  *Layout
 	project columns.Projection
 	next    int64
 }
 
-// NewInput downloads a file.
-func (t *Table) NewInput(ctx context.Context, path string, l *Layout) (*Input, error) {
-	b, err := t.config.Files.Read(ctx, path)
-	if err != nil {
-		return nil, err
+// inputBufferMax is the bytes of a file that an Input holds, apart from one page of each column.
+const inputBufferMax = 8 << 20
+
+// NewInput downloads a small file, or one that is not in Data. It reads others in parts.
+func (t *Table) NewInput(ctx context.Context, path string, l *Layout) (in *Input, err error) {
+	in = &Input{path: path, layout: l, ranges: catalog.Ranges{Context: ctx, Files: t.config.Files, Path: path}}
+	if i := slices.IndexFunc(t.Data, func(f format.File) bool { return f.Path == path }); i >= 0 {
+		in.ranges.Size = t.Data[i].Size
 	}
-	reader, err := parquet.NewTableReader(bytes.NewReader(b), int64(len(b)))
-	if err != nil {
+	if in.ranges.Size > inputBufferMax {
+		buffer := inputBufferMax / l.Columns
+		in.reader, err = parquet.NewRangedTableReader(&in.ranges, in.ranges.Size, buffer)
+	} else {
+		var b []byte
+		if b, err = t.config.Files.Read(ctx, path); err != nil {
+			return nil, err
+		}
+		in.reader, err = parquet.NewTableReader(bytes.NewReader(b), int64(len(b)))
+	}
+	if err = cmp.Or(in.ranges.Err, err); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return &Input{path: path, reader: reader, layout: l}, nil
+	return in, nil
 }
 
 // Read returns the row at a position, which must be higher than the last.
 func (in *Input) Read(position int64) (*connect.Struct, error) {
 	row, err := in.read(position)
-	if err != nil {
+	if err = cmp.Or(in.ranges.Err, err); err != nil {
 		return nil, fmt.Errorf("row %d of %s: %w", position, in.path, err)
 	}
 	return row, nil

@@ -1,10 +1,13 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
@@ -15,6 +18,9 @@ import (
 // Compact rewrites small files, and files with many deleted rows, in one bounded commit. idle says that the table gets
 // no records.
 func (t *Table) Compact(ctx context.Context, idle bool) error {
+	if err := t.recall(ctx); err != nil {
+		return err
+	}
 	// The files of other engines have the size and the order that their operator wants.
 	candidates := t.candidates(func(f format.File) bool { return rules.IsOwn(f.Path) || t.deletes.count(f) > 0 })
 	_, err := t.replace(ctx, rules.PlanCompaction(candidates, t.config.Target, t.LastSequence, idle))
@@ -46,6 +52,11 @@ func (t *Table) replace(ctx context.Context, groups [][]rules.Candidate) (done b
 	if groups == nil {
 		return false, nil
 	}
+	end := t.config.Maintenance.beginRewrite(ctx, t.rewriteMemory(groups))
+	if end == nil {
+		return false, nil
+	}
+	defer end()
 	byPath := map[string]format.File{}
 	for _, f := range t.Data {
 		byPath[f.Path] = f
@@ -71,6 +82,15 @@ func (t *Table) replace(ctx context.Context, groups [][]rules.Candidate) (done b
 		return edit, nil
 	})
 	return t.Snapshot(id) != nil, err
+}
+
+// rewriteMemory estimates the bytes that replace takes: an output and its copy, an input, and the pages of both.
+func (t *Table) rewriteMemory(groups [][]rules.Candidate) int64 {
+	var size int64
+	for _, c := range slices.Concat(groups...) {
+		size += c.Size
+	}
+	return 1<<20 + 2*min(size, t.config.Target) + min(8*size, 2*inputBufferMax)
 }
 
 // rewrite copies the live rows of files of one partition, and notes which it has left out. A file that is far above the
@@ -162,6 +182,9 @@ func (t *Table) Expire(ctx context.Context) error {
 
 // commitEmpty adds a snapshot with the same files, if the latest version needs one.
 func (t *Table) commitEmpty(ctx context.Context, summary map[string]string, needs func(now int64) bool) error {
+	if err := t.recall(ctx); err != nil {
+		return err
+	}
 	needed := func() bool { return needs(t.now()) }
 	if !needed() {
 		return nil
@@ -186,6 +209,9 @@ type sweepState struct {
 // Sweep deletes the files below the table's floor that no snapshot refers to. It does the same for another floor, if
 // the table had all the files that it will ever get under that before the last Refresh.
 func (t *Table) Sweep(ctx context.Context, other rules.Floor) error {
+	if err := t.recall(ctx); err != nil {
+		return err
+	}
 	now, state := t.now(), sweepState{floors: t.Checkpoint.Floor + other.Sequence}
 	for _, s := range t.Snapshots {
 		if s.Sequence < t.Checkpoint.Floor {
@@ -195,6 +221,13 @@ func (t *Table) Sweep(ctx context.Context, other rules.Floor) error {
 	if state == t.sweptAt || now-t.sweptTime < t.config.Retention.Idle() || !rules.MayDelete(t.Metadata) {
 		return nil
 	}
+	end := t.config.Maintenance.beginSweep(len(t.Snapshots))
+	if end == nil {
+		t.sweepPutOff = cmp.Or(t.sweepPutOff, now)
+		return nil
+	}
+	defer end()
+	t.sweepPutOff = 0
 	referenced, err := t.referenced(ctx)
 	if err != nil {
 		return fmt.Errorf("finding orphans: %w", err)
@@ -222,23 +255,25 @@ func (t *Table) Sweep(ctx context.Context, other rules.Floor) error {
 func (t *Table) referenced(ctx context.Context) (map[string]bool, error) {
 	names := map[string]bool{}
 	read := map[string]bool{} // manifests, by path
-	samePath := func(a, b format.Manifest) bool { return a.Path == b.Path }
-	for _, s := range t.Snapshots {
-		manifests, err := t.readList(ctx, s.ManifestList)
+	for snapshots := range slices.Chunk(t.Snapshots, requestsMax) {
+		lists, err := t.readLists(ctx, snapshots)
 		if err != nil {
 			return nil, err
 		}
-		if s.ManifestList == t.list && !slices.EqualFunc(manifests, t.manifests, samePath) {
-			return nil, fmt.Errorf("the manifest list %s was overwritten", t.list)
+		var manifests []format.Manifest
+		for i, list := range lists {
+			names[path.Base(snapshots[i].ManifestList)] = true
+			for _, m := range list {
+				if !read[m.Path] {
+					manifests, read[m.Path] = append(manifests, m), true
+				}
+			}
 		}
-		manifests = slices.DeleteFunc(manifests, func(m format.Manifest) bool { return read[m.Path] })
 		entries, err := t.readFiles(ctx, t.Metadata, manifests)
 		if err != nil {
 			return nil, err
 		}
-		names[path.Base(s.ManifestList)] = true
 		for manifest, files := range entries {
-			read[manifest] = true
 			names[path.Base(manifest)] = true
 			for _, f := range files {
 				names[path.Base(f.Path)] = true
@@ -246,4 +281,21 @@ func (t *Table) referenced(ctx context.Context) (map[string]bool, error) {
 		}
 	}
 	return names, nil
+}
+
+// readLists returns the manifests of each snapshot.
+func (t *Table) readLists(ctx context.Context, snapshots []format.Snapshot) ([][]format.Manifest, error) {
+	lists := make([][]format.Manifest, len(snapshots))
+	samePath := func(a, b format.Manifest) bool { return a.Path == b.Path }
+	var group errgroup.Group
+	for i, s := range snapshots {
+		group.Go(func() (err error) {
+			lists[i], err = t.readList(ctx, s.ManifestList)
+			if err == nil && s.ManifestList == t.list && !slices.EqualFunc(lists[i], t.manifests, samePath) {
+				err = fmt.Errorf("the manifest list %s was overwritten", t.list)
+			}
+			return err
+		})
+	}
+	return lists, group.Wait()
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,8 @@ type Config struct {
 	Vanished error
 	// ShortSummaries reports whether a new snapshot may use rules.InManifestList. nil means no.
 	ShortSummaries func(context.Context) bool
+	// Maintenance is shared with other tables. nil sets no limit.
+	Maintenance *Maintenance
 	// Now returns Unix milliseconds. nil stands for the system's clock.
 	Now func() int64
 }
@@ -44,13 +47,14 @@ type Table struct {
 	// RowsMax bounds the rows of a file that maintenance writes, unless it is 0.
 	RowsMax int64
 
-	config    Config
-	list      string // the manifest list that Data is from
-	manifests []format.Manifest
-	entries   map[string][]format.File // by the path of a manifest in manifests
-	deletes   deletes
-	sweptAt   sweepState // at the last removal of orphans
-	sweptTime int64      // Unix milliseconds
+	config      Config
+	list        string // the manifest list that Data is from
+	manifests   []format.Manifest
+	entries     map[string][]format.File // by the path of a manifest in manifests
+	deletes     deletes
+	sweptAt     sweepState // at the last removal of orphans
+	sweepPutOff int64      // since when other tables have kept it from that, or 0
+	sweptTime   int64      // Unix milliseconds
 }
 
 // Open loads a table. check sees its metadata before anything else is read. The error may be catalog.ErrNoTable.
@@ -73,6 +77,22 @@ func (t *Table) Refresh(ctx context.Context) error {
 		return err
 	}
 	return t.adopt(ctx, v)
+}
+
+// Forget releases the earlier snapshots and the deleted positions. Methods that need them read them again.
+func (t *Table) Forget() {
+	if t.Forgotten == nil {
+		t.Metadata = t.WithoutHistory()
+	}
+	clear(t.deletes.positions)
+}
+
+// recall undoes Forget.
+func (t *Table) recall(ctx context.Context) error {
+	if t.Forgotten == nil {
+		return nil
+	}
+	return t.Refresh(ctx)
 }
 
 // LatestCheckpoint reads the checkpoint of the latest version, and leaves t as it is.
@@ -147,10 +167,16 @@ func (t *Table) adopt(ctx context.Context, v catalog.Version) error {
 
 func (t *Table) index(shares map[string]map[string]int64) {
 	var deleteFiles []format.File
-	t.Data = nil
+	count := 0
+	for _, files := range t.entries {
+		count += len(files)
+	}
+	t.Data = make([]format.File, 0, count)
 	for _, m := range t.manifests {
 		if m.Content == format.Data {
+			start := len(t.Data)
 			t.Data = append(t.Data, t.entries[m.Path]...)
+			t.entries[m.Path] = slices.Clip(t.Data[start:]) // shares the memory
 		} else {
 			deleteFiles = append(deleteFiles, t.entries[m.Path]...)
 		}
