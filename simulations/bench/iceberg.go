@@ -94,6 +94,10 @@ func brokerWriter(b *process.Broker, topic string) *tableWriter {
 }
 
 func alterTopic(topic string, settings map[string]string) error {
+	return alterTopics([]string{topic}, settings)
+}
+
+func alterTopics(topics []string, settings map[string]string) error {
 	admin, err := kadm.NewOptClient(kgo.SeedBrokers(icebergBroker))
 	if err != nil {
 		return err
@@ -103,9 +107,11 @@ func alterTopic(topic string, settings map[string]string) error {
 	for name, value := range settings {
 		changes = append(changes, kadm.AlterConfig{Name: name, Value: &value})
 	}
-	altered, err := admin.AlterTopicConfigs(context.Background(), changes, topic)
-	if err == nil && altered[0].Err != nil {
-		err = fmt.Errorf("altering %s: %w: %s", topic, altered[0].Err, altered[0].ErrMessage)
+	altered, err := admin.AlterTopicConfigs(context.Background(), changes, topics...)
+	for _, a := range altered {
+		if err == nil && a.Err != nil {
+			err = fmt.Errorf("altering %s: %w: %s", a.Name, a.Err, a.ErrMessage)
+		}
 	}
 	return err
 }

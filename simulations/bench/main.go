@@ -96,7 +96,7 @@ func parseFlags() options {
 	})
 	o.tiered.addFlags()
 	flag.Int64Var(&o.backupMB, "backup-mb", 2000, "row backup-restore: the small backup, a tenth of the large")
-	flag.Int64Var(&o.icebergMB, "iceberg-mb", 1000, "rows iceberg-backfill and iceberg-memory: size of the topic")
+	flag.Int64Var(&o.icebergMB, "iceberg-mb", 1000, "rows iceberg-*: size of the topic, or of all topics")
 	flag.Parse()
 	o.span = time.Duration(*seconds * float64(time.Second))
 	return o

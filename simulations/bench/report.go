@@ -142,7 +142,7 @@ func (r *report) print(w io.Writer) error {
 		}
 	}
 	text += "\n"
-	for _, t := range append(targets(), icebergTargets()...) {
+	for _, t := range slices.Concat(targets(), icebergTargets(), icebergCostTargets()) {
 		if v := r.judge(t); v.result != "" {
 			text += fmt.Sprintf("%s\t%s\t%s\t%s\n", v.measurement, v.target, v.result, v.met)
 		}
