@@ -41,6 +41,7 @@ func icebergTargets() []target {
 		{{cellOf{icebergBackfill, troupeWriter, perCPUSecond}, "", atLeast, 50}},
 		{{cellOf{icebergBackfill, troupeWriter, perCPUSecond}, javaSink, atLeast, 2}},
 		{{cellOf{icebergBackfill, troupeSink, perCPUSecond}, javaSink, atLeast, 2}},
+		{{cellOf{icebergJSON, troupeWriter, perCPUSecond}, "", atLeast, 25}},
 		{{cellOf{icebergMemory, troupeWriter, "peak RSS MB"}, "", atMost, 256}},
 		{{cellOf{icebergDelay, troupeWriter, "max s"}, "", atMost, 65}},
 	}

@@ -40,9 +40,14 @@ func newOrders(topic string) (*orders, error) {
 		registered, err = registry.CreateSchema(context.Background(), topic+"-value", sr.Schema{Schema: orderSchema})
 		return err
 	})
+	o := generateOrders()
+	o.prefix = binary.BigEndian.AppendUint32([]byte{0}, uint32(registered.ID))
+	return o, err
+}
+
+func generateOrders() *orders {
 	f := gofakeit.New(1)
 	o := &orders{fake: f, schema: avro.MustParse(orderSchema)}
-	o.prefix = binary.BigEndian.AppendUint32([]byte{0}, uint32(registered.ID))
 	for id := range 100_000 {
 		o.customers = append(o.customers, map[string]any{
 			"id": id, "name": f.Name(), "email": f.Email(), "street": f.Street(), "city": f.City(), "zip": f.Zip(),
@@ -54,11 +59,16 @@ func newOrders(topic string) (*orders, error) {
 	for range 500 {
 		o.browsers = append(o.browsers, f.UserAgent())
 	}
-	return o, err
+	return o
 }
 
 func (o *orders) record(id int64, at time.Time) (*kgo.Record, error) {
 	const noteBytes = 500
+	value, err := o.schema.AppendEncode(append(make([]byte, 0, 1280), o.prefix...), o.order(id, at, noteBytes))
+	return &kgo.Record{Key: fmt.Append(nil, id), Value: value, Timestamp: at}, err
+}
+
+func (o *orders) order(id int64, at time.Time, noteBytes int) map[string]any {
 	f, pick := o.fake, o.fake.RandomString
 	var items []map[string]any
 	for range 1 + f.IntN(6) {
@@ -87,8 +97,7 @@ func (o *orders) record(id int64, at time.Time) (*kgo.Record, error) {
 	if f.IntN(5) == 0 {
 		order["coupon"] = fmt.Sprint(pick(eventWords), f.IntN(100))
 	}
-	value, err := o.schema.AppendEncode(append(make([]byte, 0, 1280), o.prefix...), order)
-	return &kgo.Record{Key: fmt.Append(nil, id), Value: value, Timestamp: at}, err
+	return order
 }
 
 // backlog is a topic full of orders.
@@ -100,12 +109,19 @@ type backlog struct {
 
 // fillOrders creates a topic with about the given bytes of uncompressed orders, whose times span the last day.
 func fillOrders(admin *client, topic string, partitions int32, bytes int64) (*backlog, error) {
-	const headBytes, day = 100e6, 24 * time.Hour
-	if err := admin.ready(topic, partitions); err != nil {
-		return nil, err
-	}
 	source, err := newOrders(topic)
 	if err != nil {
+		return nil, err
+	}
+	return fillTopic(admin, topic, partitions, bytes, source.record)
+}
+
+// fillTopic is fillOrders for any records of about 1 KB.
+func fillTopic(admin *client, topic string, partitions int32, bytes int64,
+	generate func(id int64, at time.Time) (*kgo.Record, error),
+) (*backlog, error) {
+	const headBytes, day = 100e6, 24 * time.Hour
+	if err := admin.ready(topic, partitions); err != nil {
 		return nil, err
 	}
 	producer, err := orderProducer(topic)
@@ -116,7 +132,7 @@ func fillOrders(admin *client, topic string, partitions int32, bytes int64) (*ba
 	b, produced := &backlog{topic: topic, records: bytes / 1000}, kgo.AbortingFirstErrPromise(producer)
 	start := time.Now().Add(-day).Truncate(time.Hour)
 	for id := range b.records {
-		record, err := source.record(id, start.Add(day/time.Duration(b.records)*time.Duration(id)))
+		record, err := generate(id, start.Add(day/time.Duration(b.records)*time.Duration(id)))
 		if err != nil {
 			return nil, err
 		}

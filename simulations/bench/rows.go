@@ -73,6 +73,7 @@ var rows = []row{
 	{"backup-produce", backups, (*run).backupProduceRow, "throughput, and p99 at half of it, with backups on and off"},
 	{"backup-restore", backups, (*run).backupRestoreRow, "troupe restore until records are served, 2 GB and 20 GB"},
 	{"iceberg-backfill", tables, (*run).icebergBackfillRow, "a topic into a table: the broker, troupe connect, Java"},
+	{"iceberg-json", tables, (*run).icebergJSONRow, "plain JSON into typed columns"},
 	{"iceberg-memory", tables, (*run).icebergMemoryRow, "peak RSS during the backfill of 100 partitions"},
 	{"iceberg-delay", tables, (*run).icebergDelayRow, "from produce to the table, with the default commit interval"},
 	{"iceberg-100", tables, (*run).icebergTables100Row, "added RSS for 100 tables with a backlog"},
