@@ -62,6 +62,16 @@ func TestLevelTwoChangesWaitForTheUpgrade(t *testing.T) {
 	}
 }
 
+func TestTheTableFormatJSONNeedsLevelFive(t *testing.T) {
+	img, _ := atLevelOne(t)
+	for value, want := range map[string]int16{"schema": 4, "json": 5, " json ": 5} {
+		change := &image.ConfigChanged{Resource: protocol.ResourceTopic, Key: "iceberg.value.format", Value: value}
+		if got, _ := recordLevel(img, change); got != want {
+			t.Errorf("%q needs level %d, want %d", value, got, want)
+		}
+	}
+}
+
 // testdata/level1-settings.txt lists the dynamic settings of release 48bb784. It never changes.
 func TestEveryDynamicSettingHasItsLevel(t *testing.T) {
 	text, err := os.ReadFile("testdata/level1-settings.txt")

@@ -73,7 +73,8 @@ func (w *writer) bind(ctx context.Context, shape *columns.Shape) (project column
 		}
 		return project, nil
 	}
-	if change != nil || !w.isBound() || w.table.Properties[partitionKey] != w.partitioning() {
+	repartition := w.table.Properties[partitionKey] != w.partitioning() && w.awaitedColumn() == ""
+	if change != nil || !w.isBound() || repartition {
 		if err := w.changeLayout(ctx, row, shape != nil); err != nil {
 			return nil, err
 		}
@@ -139,7 +140,7 @@ func (w *writer) evolve(t *table.Table, row *columns.Shape) (*format.Change, err
 // followSettings applies a new iceberg.partition.by. Its columns may be missing until the table has a value.
 func (w *writer) followSettings(ctx context.Context, hasValue bool) error {
 	t, wanted := w.table, w.partitioning()
-	if t.Properties[partitionKey] == wanted {
+	if t.Properties[partitionKey] == wanted || w.awaitedColumn() != "" {
 		return nil
 	}
 	terms, err := partitioning.Parse(wanted)

@@ -21,7 +21,7 @@ import (
 
 // isEnvelope reports whether values of a shape, which may be nil, are Debezium's change events.
 func isEnvelope(s *columns.Shape) bool {
-	if s == nil || s.Member("op") == nil || s.Member("source") == nil || s.Member("before") == nil {
+	if s == nil || s.Inferred || s.Member("op") == nil || s.Member("source") == nil || s.Member("before") == nil {
 		return false
 	}
 	after := s.Member("after")

@@ -9,6 +9,7 @@
 // A record passes through these parts:
 //
 //   - values.go decodes it, and internal/columns converts it to a row, after binding.go has extended the schema.
+//     JSON goes through json.go, and keys through keys.go.
 //   - buffer.go collects the rows of each table partition, and writes Parquet files.
 //   - memory.go keeps the batches and caches of all tables within one budget.
 //   - upsert.go finds the rows that it replaces, and deadletters.go takes it if it does not fit.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -116,6 +118,31 @@ func growthOf(c connect.Config) columns.Growth {
 	return how
 }
 
+// growth adds what the table says.
+func (w *writer) growth() columns.Growth {
+	how := w.values.growth
+	for _, spec := range w.table.Specs {
+		for _, f := range spec.Fields {
+			how.Taken = append(how.Taken, f.Name)
+		}
+	}
+	return how
+}
+
+// awaitedColumn returns a column of iceberg.partition.by that a later JSON value may add, or nothing. The first values
+// need not have all fields, so that does not stop the table.
+func (w *writer) awaitedColumn() string {
+	if w.values.format != asJSON {
+		return ""
+	}
+	for _, path := range slices.Sorted(maps.Keys(w.values.growth.Partitions)) {
+		if column, _ := w.table.Schema().ByName(path); column == nil {
+			return path
+		}
+	}
+	return ""
+}
+
 // declare gives the table the columns of a schema, which may be nil.
 func (w *writer) declare(ctx context.Context, s *jsonSchema) error {
 	if s == nil || s.declared {
@@ -128,7 +155,7 @@ func (w *writer) declare(ctx context.Context, s *jsonSchema) error {
 		}
 	}
 	err := w.grow(ctx, func(tree *columns.Tree) (grown columns.Grown) {
-		grown, s.hasColumns = tree.Declare(s.model, w.values.growth)
+		grown, s.hasColumns = tree.Declare(s.model, w.growth())
 		return grown
 	})
 	s.declared = err == nil
@@ -137,8 +164,7 @@ func (w *writer) declare(ctx context.Context, s *jsonSchema) error {
 
 // infer gives the table columns for a row, and for the next records that begin with the same prefix.
 func (w *writer) infer(ctx context.Context, row rowDocument, prefix []byte) error {
-	v := w.values
-	how := v.growth
+	how := w.growth()
 	how.Integers = row.integers
 	if w.table.SchemaID >= max(versionsMin, how.ColumnsMax/columnsPerVersion) {
 		how.ColumnsMax = 0

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/jsondoc"
@@ -44,7 +43,8 @@ func (w *writer) noteReading(ctx context.Context, row rowDocument, reading colum
 }
 
 // formatWarnings returns what the status says about the formats of a table's keys and values.
-func formatWarnings(m *format.Metadata, c connect.Config) (lines []string) {
+func (w *writer) formatWarnings() (lines []string) {
+	m, c := w.table.Metadata, w.task.Config
 	p, wanted := m.Properties, c.Text(formatSetting)
 	add := func(applies bool, text string, arguments ...any) {
 		if applies {
@@ -62,6 +62,8 @@ func formatWarnings(m *format.Metadata, c connect.Config) (lines []string) {
 	add(p[mongoKey] != "" && p[modeKey] == appendMode && c.Text(modeSetting) == auto,
 		"MongoDB's change events are appended, so deleted documents stay: for a row for each document, set %s=json "+
 			"and another %s; or set %s=append", formatSetting, tableName, modeSetting)
+	add(w.awaitedColumn() != "", "%s has no effect until a record gives the table the column %s", partitionBy,
+		w.awaitedColumn())
 	add(p[fullKey] == strconv.FormatInt(c.Int(columnsMaxSetting), 10),
 		"the table has reached its limit of columns or schema versions, so further fields are in %s: raise %s",
 		columns.Overflow, columnsMaxSetting)

@@ -140,6 +140,35 @@ func TestColumnsAndSchemaVersionsAreBounded(t *testing.T) {
 	w.expectWarnings("raise " + columnsMaxSetting)
 }
 
+func TestPartitioningWaitsForItsColumn(t *testing.T) {
+	w := newWorld(t, 1, jsonFormat, "iceberg.partition.by=day(at)")
+	for range 2 {
+		w.plain(`{"a":1,"at":null}`)
+		w.produce(0, "", nil)
+	}
+	w.sync()
+	w.expectWarnings("until a record gives the table the column at")
+	if files := len(w.table().Data); files != 1 {
+		t.Errorf("%d files", files)
+	}
+	for _, value := range []string{`{"at":"1970-01-03T00:00:00Z"}`, `{"at_day":1}`} {
+		w.plain(value)
+		w.sync()
+	}
+	w.expectWarnings()
+	w.expectColumns("a:double at:timestamptz _kafka_overflow:string")
+	if !slices.ContainsFunc(w.table().Data, func(f format.File) bool { return f.PartitionKey() == "1/2/" }) {
+		t.Error("no file has the day of the record")
+	}
+}
+
+func TestADocumentWithTheFieldsOfAnEventIsARow(t *testing.T) {
+	w := newWorld(t, 1, jsonFormat, "iceberg.mode=upsert")
+	w.produce(0, "k", []byte(`{"op":"edit","source":"web","before":{"n":1},"after":{"n":2}}`))
+	w.sync()
+	w.expect("edit web {1} {2}")
+}
+
 func TestTheFirstTaskDecidesAColumnsType(t *testing.T) {
 	w := newWorld(t, 2, jsonFormat, "iceberg.mode=append")
 	var tasks [2]*driver

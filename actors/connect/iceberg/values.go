@@ -201,7 +201,7 @@ func (w *writer) detect(ctx context.Context, source *connect.Record, r *columns.
 		decoded, err := v.decode(ctx, source.Value, r)
 		if errors.Is(err, connect.ErrRetriable) {
 			return "", err
-		} else if decoded.shape != nil &&
+		} else if err == nil && decoded.shape != nil &&
 			(!framed || isConverted(source.Value) || decoded.shape.Kind == format.Struct) {
 			return bySchema, nil
 		} else if first && id.Number > 0 && (errors.Is(err, codec.ErrUnknownID) || errors.Is(err, errNoRegistry)) {

@@ -388,7 +388,7 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s.State, s.Location, s.Metadata, s.Mode = protocol.TableRunning, t.Location, t.File, t.Properties[modeKey]
 	s.Rows, s.Bytes = t.Usage()
 	s.Files, s.Skipped, s.LastCommit = int64(len(t.Data)), t.Checkpoint.Skipped, t.Checkpoint.Time
-	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings, formatWarnings(t.Metadata, w.task.Config))
+	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings, w.formatWarnings())
 	if warning := w.lake.warning(); warning != "" {
 		s.Warnings = append(s.Warnings, warning)
 	}

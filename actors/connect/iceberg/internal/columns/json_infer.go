@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 
@@ -27,6 +28,8 @@ type Growth struct {
 	Integers bool
 	// Partitions has the transforms of the table's partition fields, by the paths of their columns.
 	Partitions map[string]string
+	// Taken has the names of partition fields. Iceberg's Java library refuses another column of such a name.
+	Taken []string
 }
 
 // Grown is the result of Infer and Declare.
@@ -96,7 +99,7 @@ func (g *grower) inferMember(n *node, key string, v jsondoc.Value, p place) {
 
 // canName reports whether a key can be a new field of a struct.
 func (g *grower) canName(n *node, key string) bool {
-	if n == g.root && (isReserved(key) || key == besideValue) {
+	if n == g.root && (isReserved(key) || key == besideValue || slices.Contains(g.Taken, key)) {
 		return false
 	}
 	return key != "" && len(key) <= keySizeMax && !strings.ContainsFunc(key, unicode.IsControl)
