@@ -51,6 +51,7 @@ var grants = []struct{ where, what, why string }{
 	{"cluster/membership/carrier.go", "net", "memberlist wants streams and addresses of these types; nothing is opened"},
 	{"cluster/membership/carrier.go", "chan", "memberlist takes what arrives from channels"},
 	{"cluster/membership/carrier.go", "select", "a full channel loses hints instead of blocking who brings them"},
+	{"partition/internal/hold/hold.go", "sync.Mutex", "replicas, cleaners and the writers of tables share the offsets"},
 	{"partition/internal/remote/cache/cache.go", "sync.Mutex",
 		"readers on any goroutine share the index of cached chunks"},
 	{"partition/internal/remote/bucket/suspects.go", "sync.Mutex", "every actor that reads the store adds to them"},
