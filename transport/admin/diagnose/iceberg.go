@@ -39,7 +39,7 @@ func icebergRemarks(t admin.IcebergTable) (out Reasons) {
 	if t.Skipped > 0 {
 		out.report(condition.TableIncomplete, StatusWarn,
 			"has skipped "+display.Count(int(t.Skipped), "offset")+" that the topic had deleted",
-			"keep the topic's retention longer than any outage of the table")
+			"keep iceberg.retention.wait.ms longer than any outage of the table")
 	}
 	if len(t.Warnings) > 0 {
 		out.report(condition.TableIncomplete, StatusWarn, "has warnings", "", slices.Clone(t.Warnings)...)
