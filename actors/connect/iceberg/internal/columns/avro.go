@@ -21,7 +21,7 @@ import (
 // one payload to the next.
 type Decoder func(payload []byte) (*Shape, any, error)
 
-// AvroDecoder decodes without logical types, and applies them in the shape.
+// AvroDecoder decodes without logical types, and applies them in the shape. The decoder belongs to one goroutine.
 func AvroDecoder(s *schema.Schema) (Decoder, error) {
 	model, err := s.AvroModel(avro.WithLaxNames(nil))
 	if err != nil {
@@ -34,8 +34,10 @@ func AvroDecoder(s *schema.Schema) (Decoder, error) {
 	if root.Type == "bytes" && root.LogicalType == "" { // Confluent's serializers omit the length
 		read = func(in *avroInput) any { return in.copy(int64(len(in.bytes))) }
 	}
+	in := &avroInput{}
 	return func(payload []byte) (*Shape, any, error) {
-		in := &avroInput{bytes: payload, text: string(payload), items: len(payload) + itemsExtra}
+		in.bytes, in.text, in.at, in.items, in.err = payload, string(payload), 0, len(payload)+itemsExtra, nil
+		defer in.release()
 		value := read(in)
 		if rest := len(payload) - in.at; rest > 0 {
 			in.fail(fmt.Errorf("%d bytes follow the value; it may have been written with another schema", rest))
@@ -256,9 +258,9 @@ func (r *avroShapes) union(n *avro.SchemaNode) (*Shape, avroRead, error) {
 			continue
 		} else if count > 1 {
 			reads[i] = func(in *avroInput) any {
-				values := make([]any, count)
-				values[at] = read(in)
-				return &connect.Struct{Values: values}
+				union := in.newStruct(count)
+				union.Values[at] = read(in)
+				return union
 			}
 		}
 		name := avroName(r.resolve(branch))

@@ -20,6 +20,7 @@ type avroInput struct {
 	at    int
 	items int // that lists and maps may still have, since an item can take no bytes
 	err   error
+	avroSlabs
 }
 
 // avroRead returns a value as the Shape beside it describes it. It does not refer to the input's bytes.
@@ -35,6 +36,12 @@ func (in *avroInput) fail(err error) {
 	if in.err == nil {
 		in.err = err
 	}
+}
+
+// release ends a value, of which the input then keeps no memory.
+func (in *avroInput) release() {
+	in.bytes, in.text = nil, ""
+	in.next()
 }
 
 func (in *avroInput) long() int64 {
@@ -118,7 +125,7 @@ var avroScalars = map[string]avroRead{
 		}
 		return int32(n)
 	},
-	"long":   func(in *avroInput) any { return in.long() },
+	"long":   func(in *avroInput) any { return box(&in.longs, in.long()) },
 	"float":  func(in *avroInput) any { return math.Float32frombits(binary.LittleEndian.Uint32(in.fixed(4))) },
 	"double": func(in *avroInput) any { return math.Float64frombits(binary.LittleEndian.Uint64(in.fixed(8))) },
 	"bytes":  func(in *avroInput) any { return in.copy(in.long()) },
@@ -127,17 +134,37 @@ var avroScalars = map[string]avroRead{
 
 func readString(in *avroInput) any {
 	from, to := in.take(in.long())
-	return in.text[from:to]
+	return box(&in.strings, in.text[from:to])
 }
 
 func readRecord(fields []avroRead) avroRead {
 	return func(in *avroInput) any {
-		values := make([]any, len(fields))
+		record := in.newStruct(len(fields))
 		for i, read := range fields {
-			values[i] = read(in)
+			record.Values[i] = read(in)
 		}
-		return &connect.Struct{Values: values}
+		return record
 	}
+}
+
+// cellsExtra is how many more fields and items than bytes a value may have. A record of null fields takes no bytes.
+const cellsExtra = 1 << 22
+
+func (in *avroInput) newStruct(fields int) *connect.Struct {
+	if in.values.used > len(in.bytes)+cellsExtra {
+		in.fail(errors.New("the value has too many fields"))
+	}
+	s := &in.structs.take(1)[0]
+	s.Values = in.values.take(fields)
+	return s
+}
+
+// grow returns a list with room for more items.
+func (in *avroInput) grow(list []any, items int) []any {
+	if list == nil {
+		return in.values.take(items)[:0]
+	}
+	return slices.Grow(list, items)
 }
 
 // readChoice reads one of several branches.
@@ -153,7 +180,7 @@ func readChoice(branches []avroRead) avroRead {
 func readList(element avroRead) avroRead {
 	return func(in *avroInput) any {
 		var list []any
-		in.blocks(func(left int) { list = append(slices.Grow(list, left), element(in)) })
+		in.blocks(func(left int) { list = append(in.grow(list, left), element(in)) })
 		return list
 	}
 }
@@ -162,8 +189,8 @@ func readMap(value avroRead) avroRead {
 	return func(in *avroInput) any {
 		var e parquet.Entries
 		in.blocks(func(left int) {
-			e.Keys = append(slices.Grow(e.Keys, left), readString(in))
-			e.Values = append(slices.Grow(e.Values, left), value(in))
+			e.Keys = append(in.grow(e.Keys, left), readString(in))
+			e.Values = append(in.grow(e.Values, left), value(in))
 		})
 		return e
 	}

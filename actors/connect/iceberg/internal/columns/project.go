@@ -51,7 +51,7 @@ func compile(s *Shape, t format.Type, file *connect.Schema) convert {
 	case s.Kind == t.Kind && t.Kind != format.Decimal && s.Read != nil:
 		return s.Read
 	case s.Kind == t.Kind && t.Kind != format.Decimal:
-		return s.Convert
+		return func(v any) (any, error) { return v, nil }
 	case s.Plain != nil && s.Kind != t.Kind && holds(t.Kind, s.Plain.Kind):
 		return compile(s.Plain, t, file)
 	default:
@@ -149,6 +149,13 @@ func compileMap(s *Shape, t format.Type, file *connect.Schema) convert {
 
 func hasDuplicates(keys []any) bool {
 	if len(keys) < 2 {
+		return false
+	} else if _, texts := keys[0].(string); texts && len(keys) <= 8 { // faster without a map
+		for i, key := range keys {
+			if slices.Contains(keys[:i], key) {
+				return true
+			}
+		}
 		return false
 	}
 	seen := make(map[string]struct{}, 8)
