@@ -126,6 +126,9 @@ func (w *writer) plan(ctx context.Context, b *sealed) (_ *table.Edit, err error)
 			return nil, err
 		}
 	}
+	if err := w.eraseLetters(ctx); err != nil {
+		return nil, err
+	}
 	e.Added = w.rows.complete()
 	if err = w.table.CheckStored(ctx, slices.Concat(e.Added, w.dead.rows.complete())); err == nil && w.upserts != nil {
 		err = w.upserts.plan(ctx, e)

@@ -61,6 +61,7 @@ func (w *writer) reject(ctx context.Context, r *columns.Row, why error) error {
 			return err
 		}
 	}
+	w.noteLetter(r.Key)
 	reason, copied := strings.ToValidUTF8(fmt.Sprintf("%.2000s", why), "?"), *r.Record
 	if copied.Timestamp > math.MaxInt64/1000 || copied.Timestamp < math.MinInt64/1000 {
 		reason += fmt.Sprintf(" (the record's timestamp is %d)", copied.Timestamp)

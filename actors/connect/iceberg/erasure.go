@@ -18,6 +18,7 @@ const eraseTimeMax = 10 * time.Second
 type erasure struct {
 	compactionLag int64  // max.compaction.lag.ms of a compacted topic; otherwise 0
 	warning       string // for the status
+	letterErasure
 }
 
 // erasureRule follows the topic's settings. While they cannot be read, it uses the last ones.
@@ -45,6 +46,9 @@ func (w *writer) erase(ctx context.Context) error {
 	}
 	if d := w.dead.table; d != nil && err == nil {
 		err = d.Erase(ctx, rule, end)
+		if others := d.ErasureObstacles(rule); w.erasesLetters() && obstacles == nil && others != nil {
+			obstacles = []string{"in the dead-letter table, " + strings.Join(others, "; ")}
+		}
 	}
 	if rule.Explicit && w.maintenanceError != nil {
 		obstacles = append(obstacles, "maintenance fails")

@@ -235,3 +235,26 @@ func TestUpsertsIntoManyFilesWriteFewObjects(t *testing.T) {
 		}
 	}
 }
+
+func TestATombstoneErasesTheDeadLettersOfItsKey(t *testing.T) {
+	for _, bound := range []string{"86400000", "-2"} {
+		w := newWorld(t, 1, "iceberg.value.format=string", "iceberg.mode=upsert", erasureLag+"="+bound,
+			"iceberg.commit.interval.ms="+hour)
+		w.produce(0, "a", []byte("secret \xff"))
+		w.produce(0, "kept", []byte("\xff"))
+		w.sync()
+		w.produce(0, "a", nil)
+		w.produce(0, "b", []byte("secret \xff"))
+		w.produce(0, "b", nil)
+		w.produce(0, "b", []byte("later \xff"))
+		w.sync()
+		w.hourly(24, func(int) {})
+		want := map[string][]string{"86400000": {"1", "5"}, "-2": {"0", "1", "3", "5"}}[bound]
+		if got := w.scan("kafka_dlq", "_kafka_offset"); !slices.Equal(got, want) {
+			t.Errorf("with the bound %s, the dead letters are %v", bound, got)
+		}
+		if files := w.having("secret"); len(want) == 2 && files != nil {
+			t.Errorf("the dead letters are still in %v", files)
+		}
+	}
+}

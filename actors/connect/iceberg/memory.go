@@ -113,7 +113,7 @@ func (s *TableSink) settle(w *writer) {
 	}
 	bytes := w.rows.footprint() + w.dead.rows.footprint()
 	if u := w.upserts; u != nil {
-		bytes += changeCost*int64(len(u.changes)) + 3*u.incompleteBytes
+		bytes += changeCost*int64(len(u.changes)+len(w.erasure.tombstones)) + 3*u.incompleteBytes
 	}
 	s.chargeBatch(w, bytes)
 }

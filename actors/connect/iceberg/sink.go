@@ -126,6 +126,9 @@ func (s *TableSink) put(ctx context.Context, records []connect.Record) error {
 	}
 	w := s.writers[records[0].Topic]
 	defer s.settle(w)
+	if err := w.noteTombstone(ctx, &records[0]); err != nil {
+		return err
+	}
 	return w.put(ctx, records)
 }
 
