@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tidwall/gjson"
@@ -33,14 +34,33 @@ func startApacheCatalog(t *testing.T, version string) string {
 	return "http://127.0.0.1:" + port
 }
 
+// callTable returns the metadata in the response to a request for a table.
+func callTable(t *testing.T, catalog, name, method, body string) (gjson.Result, error) {
+	request, err := http.NewRequest(method, catalog+"/v1/namespaces/kafka/tables/"+name, strings.NewReader(body))
+	must(t, err)
+	response, err := send(request)
+	return gjson.Get(response, "metadata"), err
+}
+
+// dropColumn commits a schema without a column, as an engine does.
+func dropColumn(t *testing.T, catalog, name, column string) {
+	m, err := callTable(t, catalog, name, http.MethodGet, "")
+	must(t, err)
+	schema := m.Get("schemas.#(schema-id==" + m.Get("current-schema-id").Raw + ")")
+	fields := schema.Get(fmt.Sprintf("fields.#(name!=%q)#", column))
+	_, err = callTable(t, catalog, name, http.MethodPost, `{"requirements": [], "updates": [
+		{"action": "add-schema", "schema": {"type": "struct", "fields": `+fields.Raw+`},
+			"last-column-id": `+m.Get("last-column-id").Raw+`},
+		{"action": "set-current-schema", "schema-id": -1}]}`)
+	must(t, err)
+}
+
 // awaitMetadata waits until a GJSON path in the metadata of a table has a value.
 func awaitMetadata(t *testing.T, catalog, name, path, want string) {
 	t.Helper()
 	testkit.Eventually(t, func() error {
-		request, err := http.NewRequest(http.MethodGet, catalog+"/v1/namespaces/kafka/tables/"+name, nil)
-		must(t, err)
-		body, err := send(request)
-		if got := gjson.Get(body, "metadata."+path).String(); err == nil && got != want {
+		m, err := callTable(t, catalog, name, http.MethodGet, "")
+		if got := m.Get(path).String(); err == nil && got != want {
 			err = fmt.Errorf("%s of %s is %q, want %q", path, name, got, want)
 		}
 		return err
@@ -88,23 +108,31 @@ func testAppends(r *reader, tp *topic, catalog string) {
 	r.checkDeadLetters(table{Name: "kafka_dlq." + tp.name, Catalog: orders.Catalog}, bad)
 }
 
-// testUpserts replaces and deletes rows.
+// testUpserts replaces and deletes rows, before and after a column is dropped. Later records get a new one.
 func testUpserts(r *reader, tp *topic, catalog string) {
+	const batch = 60
 	tb := table{Name: "kafka." + tp.name, Catalog: settings{"uri": catalog}}
-	var rows []row
-	for _, version := range []int{withTitle, withZip} {
-		records := tp.generate(100, tp.orders(version))
-		records[99].Value = nil
+	write := func() []row {
+		records := tp.generate(batch, tp.orders(withZip))
+		records[batch-1].Value = nil
 		tp.produce(records)
-		rows, _ = tp.consume()
+		rows, _ := tp.consume()
 		r.awaitRows(tb, rows)
+		return rows
 	}
+	write()
+	dropColumn(r.t, catalog, tp.name, "note")
+	// The writer follows a setting only with the latest schema, so no later row is written to the dropped column.
+	tp.alter(settings{"iceberg.partition.by": "paid"})
+	awaitMetadata(r.t, catalog, tp.name, "partition-specs.@reverse.0.fields.#.name", `["paid"]`)
 	latest := map[string]row{}
-	for _, row := range rows {
+	for _, row := range write() {
 		key := string(row["_kafka_key"].([]byte))
 		latest[key] = row
-		if row["id"] == nil {
+		if id, ok := row["id"].(int); !ok {
 			delete(latest, key)
+		} else if id < batch {
+			delete(row, "note")
 		}
 	}
 	r.check(libraries, tb, slices.Collect(maps.Values(latest)))
