@@ -45,6 +45,8 @@ type Plugin struct {
 	// be nil.
 	Capture func(ctx context.Context, config Config) (Capture, error)
 	Verify  func(ctx context.Context, config Config, v Verification) error
+	// Copies describes the tables that a sink keeps of some of its topics, for SourceTask.Copies. It may be nil.
+	Copies func(ctx context.Context, config Config, topics []string) map[string]Copy
 }
 
 // Plugins is everything that the configurations of a worker can name.

@@ -81,4 +81,17 @@ type SourceTask struct {
 	Checkpoints bool
 	// CountDeleted, unless nil, adds to the metric of offsets that were deleted before the task read them.
 	CountDeleted func(offsets int64)
+	// Copies, unless nil, returns those of some topics that a table follows row by row. Any goroutine may call it.
+	Copies func(ctx context.Context, topics []string) (map[string]Copy, error)
+}
+
+// Copy is a table that has the latest row of each key of a topic, or that may turn out to.
+type Copy struct {
+	Exists bool // it may have rows
+	// Refresh, unless 0, requests all rows again, with a generation of at least this number.
+	Refresh int64
+	// Unchanged says that no transform of the source hides or changes values.
+	Unchanged bool
+	// Alone says that the source's transforms route no other of the topics to the same one.
+	Alone bool
 }

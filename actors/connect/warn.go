@@ -16,6 +16,16 @@ func Warn(log *slog.Logger, format string, args ...any) {
 	}
 }
 
+// ResolvedAttribute marks a log record that takes a message of Warn, which is its value, out of the status.
+const ResolvedAttribute = "resolved"
+
+// Resolve withdraws a message of [Warn] that no longer holds.
+func Resolve(log *slog.Logger, message string) {
+	if log != nil {
+		log.Info("a warning no longer applies", ResolvedAttribute, message)
+	}
+}
+
 // Warner is a Converter that reports the conversions in which a value changes.
 type Warner interface {
 	// WarnTo names the task's log, for [Warn]. It is called before the first record.

@@ -37,6 +37,9 @@ func (r *Run) Change(out []connect.Record, t *Table, c *Change) (_ []connect.Rec
 		}
 	}
 	headers := t.unavailable(c.After, c.Before)
+	if after != nil {
+		headers = append(headers, r.texts(t, c.After, c.Before)...)
+	}
 	switch {
 	case c.Op == OpDelete:
 		return r.deleted(out, t, oldKey, before), nil
@@ -64,7 +67,7 @@ func (r *Run) Row(t *Table, cells []Cell, as string) (connect.Record, error) {
 	if err != nil {
 		return connect.Record{}, err
 	}
-	return r.record(t, key, r.envelope(t, OpRead, nil, row, as)), nil
+	return r.record(t, key, r.envelope(t, OpRead, nil, row, as), r.texts(t, cells, nil)...), nil
 }
 
 // Truncated is the event of a table that has lost all its rows.

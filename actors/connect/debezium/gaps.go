@@ -21,6 +21,10 @@ func (r *Run) Unlogged(table, cause string) error {
 	if r.task.Config.Text(unloggedMode) == "fail" {
 		return fmt.Errorf("%w; set %s=warn to continue", err, unloggedMode)
 	}
+	if r.hasCopy(r.Topic(table)) {
+		err = fmt.Errorf("%s: %s. Its Iceberg table follows that, or says that it is incomplete. Any other target "+
+			"gets no deletes for it: %s", table, cause, Resnapshot)
+	}
 	connect.Warn(r.task.Log, "%v", err)
 	return nil
 }
@@ -32,6 +36,7 @@ func (r *Run) SkippedTruncate(table string) error {
 
 // DeletesLost warns that a new snapshot cannot tell of the rows that were deleted since the last event.
 func (r *Run) DeletesLost(cause error) {
+	r.diverged("")
 	connect.Warn(r.task.Log, "rows that were deleted before the new snapshot stay in the targets: %s. The cause: %v",
 		Resnapshot, cause)
 }
@@ -84,6 +89,7 @@ func (r *Run) checkOldKey(t *Table, c *Change) error {
 			return fmt.Errorf("%s: %s: set that and reset the offsets, or change the key", t.ID, cause)
 		}
 	}
+	r.diverged(t.topic)
 	return r.Unlogged(t.ID, cause)
 }
 

@@ -35,6 +35,10 @@ type Run struct {
 	Skipped   map[string]bool  // kinds of events
 	Metadata  bool             // provide.transaction.metadata
 	Count     Count            // of the transaction that is being read
+	// Diverged, unless nil, is told of a topic whose events have lost a delete. An empty one stands for all.
+	Diverged func(topic string)
+	// CopyOf, unless nil, returns the Iceberg copy of a topic, or nil.
+	CopyOf func(topic string) *connect.Copy
 
 	task                  connect.SourceTask
 	log                   Log
@@ -47,6 +51,7 @@ type Run struct {
 
 	warned        map[[2]string]bool // by table and column
 	tablesByTopic map[string][2]string
+	lossy         []int // the fields that the last row lacks or has inexactly
 
 	looked       time.Time // at the clock
 	now, changed times     // when events are made, and when it happened what they tell

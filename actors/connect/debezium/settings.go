@@ -38,6 +38,9 @@ var Settings = connect.Settings{
 			"schema_only", "exported"),
 		Doc: "When to take a snapshot: initial, always, initial_only, no_data, or when_needed (also after a gap in the log)."},
 	{Name: "snapshot.include.collection.list", Type: connect.List, Valid: ValidPattern, Group: "Snapshot", Doc: "Regular expressions for the captured tables to include in a snapshot. Default: all."},
+	{Name: RefreshMode, Type: connect.Text, Default: "iceberg", Valid: connect.OneOf("iceberg", "always", "never"),
+		Group: "Snapshot", Doc: "Which tables are read again after DDL has changed their rows: those with an Iceberg " +
+			"table in this cluster, all, or none."},
 	{Name: "max.batch.size", Type: connect.Int, Default: "2048", Valid: connect.AtLeast(1), Group: "Advanced", Doc: "Maximum number of records per batch."},
 	{Name: "poll.interval.ms", Type: connect.Long, Default: "500", Valid: connect.AtLeast(1), Group: "Advanced", Doc: "How long each poll waits for changes."},
 }

@@ -64,6 +64,7 @@ type field struct {
 	unavailable any
 	mistakable  bool
 	required    bool
+	omitted     bool // it is wanted, and its type is unknown
 	inexact     func(string) string
 }
 
@@ -75,11 +76,14 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 	keyFields := map[string]connect.Field{}
 	for _, c := range columns {
 		if c.Schema == nil {
+			f := field{at: -1}
 			if c.Name != "" && r.columns.wanted.Has(t.ID+"."+c.Name) {
 				reason := "omitted from events: type " + c.Type + " needs include.unknown.datatypes=true"
 				r.altered(t, c.Name, reason)
+				f.name, f.omitted = r.fieldName(c.Name), true
+				f.edit, _ = r.columns.edit(t.ID+"."+c.Name, 0)
 			}
-			t.fields = append(t.fields, field{at: -1})
+			t.fields = append(t.fields, f)
 			continue
 		}
 		f, schema, about := r.column(t.ID, c)
@@ -136,12 +140,17 @@ func (r *Run) column(table string, c Column) (field, *connect.Schema, map[string
 // read makes a row of cells. older are those of the row before, which has what an update did not touch if the table logs whole rows; nil: nobody knows them.
 func (t *Table) read(cells, older []Cell, r *Run) (*connect.Struct, error) {
 	row := connect.NewStruct(t.row)
+	r.lossy = r.lossy[:0]
 	for i := range min(len(cells), len(t.fields)) {
 		f := &t.fields[i]
+		if f.omitted {
+			r.lossy = append(r.lossy, i)
+		}
 		if f.at < 0 {
 			continue
 		}
 		v, err := f.value(cells, older, i)
+		lossy := err != nil
 		if err != nil {
 			if err = r.failed(t, f, err); err != nil {
 				return nil, err
@@ -151,7 +160,11 @@ func (t *Table) read(cells, older []Cell, r *Run) (*connect.Struct, error) {
 		if f.inexact != nil && cells[i].Text != "" {
 			if reason := f.inexact(cells[i].Text); reason != "" {
 				r.altered(t, f.name, reason)
+				lossy = true
 			}
+		}
+		if lossy {
+			r.lossy = append(r.lossy, i)
 		}
 		if f.edit != nil && known(cells, older, i).Kind != IsUnchanged { // sinks must recognise the placeholder
 			v = f.edit(v)

@@ -65,7 +65,11 @@ func (s *source) shape(r relation) *table {
 	}
 	constants := s.run.Source(s.sourceSchema, r.database)
 	constants.Values[sourceTable] = r.name
-	return &table{r, s.run.Table(r.database, r.name, columns, r.key, constants)}
+	t := &table{r, s.run.Table(r.database, r.name, columns, r.key, constants)}
+	if len(columns) > 0 {
+		s.copies.Described(r.forRefresh(), t.Table)
+	}
+	return t
 }
 
 // logged is a table as the log described it last.
@@ -159,6 +163,9 @@ func (s *source) change(e event, m *replication.RowsEvent) error {
 	st, t, op := s.stream, s.stream.tables[nameOf(m.Table)].table, ops[m.Type()]
 	done := st.again.rowEvents < s.at.done
 	s.at.done = max(s.at.done, st.again.rowEvents+1)
+	if !done && st.whole.counts(st.again.rowEvents) {
+		s.followCascades(e, m, op)
+	}
 	if t == nil || s.run.Skipped[op] || !st.whole.counts(st.again.rowEvents) || done && !s.run.Metadata {
 		return nil
 	}
@@ -174,6 +181,7 @@ func (s *source) change(e event, m *replication.RowsEvent) error {
 		st.out = append(st.out, s.run.Boundary("BEGIN"))
 	}
 	st.begun = metadata
+	first := len(st.out)
 	for ; len(rows) > 0 && err == nil; s.from.row++ {
 		c := debezium.Change{Op: op, Whole: true}
 		if op != debezium.OpCreate {
@@ -188,6 +196,7 @@ func (s *source) change(e event, m *replication.RowsEvent) error {
 			st.out, err = events(st.out, t.Table, &c)
 		}
 	}
+	s.sent(st.out[first:])
 	m.Rows = nil // the transaction still has the event
 	return err
 }
@@ -227,10 +236,12 @@ func (s *source) statement(ctx context.Context, database, text string) error {
 	name, ok := truncated(database, text)
 	switch {
 	case !ok:
+		s.followStatement(database, text)
 		return s.checkStatement(database, text)
 	case !s.streams(name):
 		return nil
-	case s.run.Skipped[debezium.OpTruncate]:
+	case s.run.Skipped[debezium.OpTruncate] && !s.copies.HasCopy(name.forRefresh()):
+		s.copies.Truncated(nil, name.forRefresh())
 		return s.run.SkippedTruncate(name.String())
 	}
 	t := s.stream.tables[name].table
@@ -241,9 +252,15 @@ func (s *source) statement(ctx context.Context, database, text string) error {
 		}
 		t = s.shape(now)
 	}
+	s.stream.out = s.copies.Truncated(s.stream.out, name.forRefresh())
+	s.sent(nil)
+	if s.run.Skipped[debezium.OpTruncate] {
+		return s.run.SkippedTruncate(name.String())
+	}
 	if s.stream.begun = s.run.Metadata; s.stream.begun {
 		s.stream.out = append(s.stream.out, s.run.Boundary("BEGIN"))
 	}
 	s.stream.out = append(s.stream.out, s.run.Truncated(t.Table))
+	s.sent(s.stream.out[len(s.stream.out)-1:])
 	return nil
 }

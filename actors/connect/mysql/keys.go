@@ -15,7 +15,7 @@ var keys = slices.Concat(debezium.Keys,
 		min.row.count.to.stream.results binlog.buffer.size resolve.create.table.like.schema database.jdbc.driver
 		database.protocol ddl.parser.* connector.adapter database.allowPublicKeyRetrieval database.serverTimezone
 		database.connectionTimeZone database.characterEncoding gtid.source.filter.dml.events gtid.ignore.on.recovery
-		gtid.new.channel.position incremental.snapshot.chunk.size unavailable.value.placeholder`),
+		gtid.new.channel.position unavailable.value.placeholder`),
 	connect.Classify(connect.KeyIgnored, "No schema change events are written.", `include.schema.changes=false`),
 	connect.Classify(connect.KeyIgnored, "Years are never adjusted.", `enable.time.adjuster=false`),
 	connect.Classify(connect.KeyIgnored, "An event that cannot be read always fails the task.", `

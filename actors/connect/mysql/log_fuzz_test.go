@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/refresh"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
@@ -126,6 +127,7 @@ func follows(t *testing.T, log []byte, mariadb bool, config connect.Config) (_ [
 	if s.run, err = debezium.NewRun(s.task, debezium.Log{Place: s.place, Transaction: s.transactionID}); err != nil {
 		t.Fatal(err)
 	}
+	s.copies = refresh.New(s.task, s.run)
 	d, st, at := newDecoder(mariadb), s.stream, uint32(firstEvent)
 	for log = slices.Concat([]byte(logFormat), log); len(log) >= 3; {
 		body := log[3:min(len(log), 3+int(binary.LittleEndian.Uint16(log[1:])))]

@@ -67,6 +67,7 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	}()
 	s.at, s.from, s.snapshot = at, from{}, &snapshot{tables: tables, made: made, expected: expected}
 	s.at.snapshot, s.written = true, ""
+	s.copies.BeginSnapshot(refreshNames(tables))
 	s.run.At(time.Now())
 	if err := s.follow(ctx); err != nil { // who may not read the log hears it now, not hours later; and the position gets its origin
 		return err
@@ -130,7 +131,7 @@ func (s *source) pollSnapshot(ctx context.Context) (out []connect.Record, err er
 			s.at.snapshot, s.snapshot = false, nil
 			s.task.Log.Info("the snapshot is complete", "at", s.at.String())
 			_, err := s.db.query(ctx, "COMMIT")
-			return snap.marker.End(out), err
+			return s.copies.StampSnapshot(snap.marker.End(out), ""), err
 		}
 		if snap.next == nil {
 			if err := s.openTable(ctx, snap.tables[0]); err != nil {
@@ -165,7 +166,7 @@ func (s *source) pollSnapshot(ctx context.Context) (out []connect.Record, err er
 		out = snap.marker.Add(out, record)
 		snap.read++
 	}
-	return out, nil
+	return s.copies.StampSnapshot(out, snap.marker.Holds()), nil
 }
 
 // hold keeps a table as it is until the snapshot ends. It fails if another one has got its name: the server would show that one as it was when the snapshot began.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/refresh"
 )
 
 // source is the one task of a connector.
@@ -33,6 +34,11 @@ type source struct {
 
 	stored   position // the last offset that a record had
 	storedAt time.Time
+
+	copies     *refresh.Tracker
+	altered    bool // DDL has been read since the tables were listed
+	cascades   map[tableName][]cascade
+	chunkLimit int // rows of the next chunk; 0 is the default
 }
 
 // Start connects, and finds out where to begin.
@@ -46,6 +52,7 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 	if s.run, err = debezium.NewRun(task, debezium.Log{Connector: name, Place: s.place, Transaction: s.transactionID}); err != nil {
 		return err
 	}
+	s.copies = refresh.New(task, s.run)
 	if s.wanted, err = newSelection(config); err != nil {
 		return err
 	}
@@ -72,6 +79,9 @@ func (s *source) begin(ctx context.Context) (err error) {
 	if err := s.checkComplete(ctx, s.at.file == "" || s.at.snapshot); err != nil {
 		return err
 	}
+	if err := s.capture(ctx); err != nil {
+		return err
+	}
 	switch mode := debezium.SnapshotMode(s.task.Config); {
 	case s.at.file != "" && !s.at.snapshot:
 	case mode == "no_data":
@@ -92,18 +102,21 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 	records, err := s.poll(ctx)
 	if err != nil {
 		s.Stop()
+		s.copies.Rollback()
 		if s.at = s.returned; ctx.Err() != nil {
 			err = nil
 		}
 		return nil, err
 	}
-	if len(records) == 0 && s.task.Checkpoints && s.at != s.stored && time.Since(s.storedAt) >= time.Second {
+	due := s.at != s.stored && time.Since(s.storedAt) >= time.Second || s.copies.Unsaved() && s.at.file != ""
+	if len(records) == 0 && s.task.Checkpoints && due {
 		records = append(records, debezium.Checkpoint())
 	}
 	if s.returned = s.at; len(records) > 0 {
 		s.stored, s.storedAt = s.at, time.Now()
 		last := &records[len(records)-1]
 		last.SourcePartition, last.SourceOffset, s.written = s.run.Partition, s.at.offset(), s.at.file
+		s.copies.Save(last.SourceOffset)
 	}
 	return records, nil
 }

@@ -29,6 +29,11 @@ type stream struct {
 	beyond bool         // the file has grown beyond what a position can name
 	bytes  int          // of log since Poll began
 	out    []connect.Record
+
+	chunk *heldChunk // of a refresh; nil: none waits
+	// sentFrom is where the transaction of the last event began, and sentAt when that was sent.
+	sentFrom position
+	sentAt   time.Time
 }
 
 // errLost is a place in the log that the server does not have, or behind which the log does not have every change.
@@ -70,8 +75,11 @@ func (s *source) follow(ctx context.Context) error {
 func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 	st, limit := s.stream, int(s.task.Config.Int("max.batch.size"))
 	st.out, st.bytes = make([]connect.Record, 0, len(st.out)), 0
+	if err := s.pollRefresh(ctx); err != nil {
+		return nil, err
+	}
 	for end := time.Now().Add(s.task.Config.Millis("poll.interval.ms")); len(st.out) < limit && st.bytes < debezium.BatchBytes && ctx.Err() == nil; {
-		if s.reachedSnapshot() {
+		if s.reachedSnapshot() || s.releaseChunk() {
 			break
 		}
 		wait := min(time.Until(end), cancelPause)

@@ -66,6 +66,7 @@ func (s *source) checkStatement(database, text string) error {
 		if m != nil && slices.Contains(ownDatabases, named(database, m[1:]).database) {
 			return nil
 		}
+		s.divergedBy(database, m)
 		return s.run.Unlogged("the database "+database,
 			"a session had binlog_format other than ROW, or rolled back a prepared XA transaction")
 	}

@@ -128,6 +128,7 @@ func (s *source) checkpoint(records []connect.Record) []connect.Record {
 		passed = max(passed, s.stream.idleAt)
 	}
 	due := passed > s.lineage.confirmable && time.Since(s.checkpointed) >= checkpointEvery
+	due = due || s.copies.Unsaved()
 	if len(records) == 0 && (due || s.returned.snapshot && !s.at.snapshot || s.checkpointed.IsZero()) {
 		records = append(records, debezium.Checkpoint())
 	}

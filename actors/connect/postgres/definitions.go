@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -19,7 +20,8 @@ import (
 // replaced table, a detached partition. So the connector compares the catalog with fingerprints of its tables.
 
 // fingerprintsMax bounds the fingerprints in an offset. With more tables, DDL is noticed only while the task runs.
-const fingerprintsMax = 200
+// Tables with an Iceberg copy have a higher bound.
+const fingerprintsMax, copiedFingerprintsMax = 200, 5000
 
 // definition is a table in the catalog.
 type definition struct {
@@ -100,6 +102,9 @@ type definitions struct {
 	names   map[uint32]string
 	text    string // as offsets have them
 	checked time.Time
+	// checkedAt is how far the WAL had been read then, and took is how long the check took.
+	checkedAt pglogrepl.LSN
+	took      time.Duration
 }
 
 const (
@@ -143,6 +148,7 @@ const definitionsQuery = `SELECT c.oid, n.nspname, c.relname,
 
 // checkDefinitions reports the tables that DDL has changed since the last call.
 func (s *source) checkDefinitions(ctx context.Context) error {
+	began := time.Now()
 	tables, err := s.captured(ctx)
 	if err != nil {
 		return err
@@ -157,14 +163,21 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 		return explain(err)
 	}
 	was, now := s.definitions, definitions{of: map[uint32]fingerprint{}, names: map[uint32]string{},
-		checked: time.Now()}
+		checked: time.Now(), took: time.Since(began)}
+	if s.stream != nil {
+		now.checkedAt = max(s.at.commit, s.stream.idleAt)
+	}
+	if err := s.followDefinitions(ctx, was, all); err != nil {
+		return err
+	}
 	for _, d := range all {
 		f := d.fingerprint()
 		now.of[d.OID], now.names[d.OID] = f, d.Schema+"."+d.Name
 		if old, ok := was.of[d.OID]; ok && d.changeSince(old) != "" && err == nil {
 			err = s.run.Unlogged(now.names[d.OID], d.changeSince(old))
 		}
-		if len(all) <= fingerprintsMax {
+		copied := len(all) <= copiedFingerprintsMax && s.copies.HasCopy(tableName{d.Schema, d.Name}.forRefresh())
+		if len(all) <= fingerprintsMax || copied {
 			now.text += fmt.Sprintf(fingerprintFormat,
 				d.OID, f.lastColumn, f.lastOID, f.sum, f.columnVersions, f.files)
 		}

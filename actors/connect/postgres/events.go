@@ -31,10 +31,15 @@ func (s *source) truncate(m *pglogrepl.TruncateMessage, done bool) (err error) {
 }
 
 func (s *source) truncated(out []connect.Record, t *table) ([]connect.Record, error) {
+	out = s.copies.Truncated(out, tableName{t.schema, t.name}.forRefresh())
 	if s.run.Skipped[debezium.OpTruncate] {
 		return out, s.run.SkippedTruncate(t.id())
 	}
-	return append(out, s.run.Truncated(t.Table)), nil
+	out = append(out, s.run.Truncated(t.Table))
+	if s.snapshot == nil { // otherwise poll does
+		s.copies.Stamp(out[len(out)-1:])
+	}
+	return out, nil
 }
 
 var (

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/refresh"
 	"github.com/troupe-broker/troupe/actors/pattern"
 )
 
@@ -47,6 +48,11 @@ type piece struct {
 	seen  *seen          // by the query; nil: it had no rows
 	next  *incremental   // what is to be done once they are in topics
 	read  time.Time
+
+	// The piece of a refresh has a job in place of next, and keeps the cells of its rows.
+	job   *refresh.Job
+	chunk refresh.Chunk
+	cells [][]debezium.Cell
 }
 
 func (p *piece) full() bool { return p.bytes >= debezium.BatchBytes }
@@ -247,10 +253,7 @@ func (s *source) readPiece(ctx context.Context) error {
 	if len(p.key) == 0 {
 		p.key = p.order
 	}
-	limit := int(s.task.Config.Int("incremental.snapshot.chunk.size"))
-	if s.pieceRows > 0 {
-		limit = min(limit, s.pieceRows)
-	}
+	limit := s.pieceLimit()
 	last, err := s.fill(ctx, p, selectPiece(&r, this.Filter, len(now.After) > 0, limit), now.After)
 	if errors.Is(err, errTooEarly) {
 		return nil
@@ -268,6 +271,14 @@ func (s *source) readPiece(ctx context.Context) error {
 	}
 	s.piece = p
 	return nil
+}
+
+func (s *source) pieceLimit() int {
+	limit := int(s.task.Config.Int("incremental.snapshot.chunk.size"))
+	if s.pieceRows > 0 {
+		return min(limit, s.pieceRows)
+	}
+	return limit
 }
 
 // senseless reports whether the server refuses a query for what it says: its syntax, names, rights, values, functions or size. A parameter that is not given is a
@@ -320,6 +331,9 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 		last = keyTexts(p.table, p.order, cells)
 		p.at[joined(keyTexts(p.table, p.key, cells))] = len(p.rows)
 		p.rows, p.bytes = append(p.rows, record), p.bytes+len(text)
+		if p.job != nil {
+			p.cells = append(p.cells, slices.Clone(cells))
+		}
 	}
 	if _, closed := rows.Close(); err == nil {
 		err = closed
@@ -370,6 +384,7 @@ func (p *piece) outdated(txID uint32, t *table, c *change) {
 	}
 	for _, cells := range [][]debezium.Cell{c.Before, c.After} { // an update of the key has both
 		if i, ok := p.at[joined(keyTexts(t, p.key, cells))]; ok && i < len(p.rows) {
+			p.completeFrom(i, t, c)
 			p.rows[i].Topic = ""
 		}
 	}
@@ -380,11 +395,14 @@ func (s *source) passed(lsn pglogrepl.LSN) {
 	if s.piece == nil || lsn < s.piece.until {
 		return
 	}
-	for _, r := range s.piece.rows {
-		if r.Topic != "" {
-			s.stream.out = append(s.stream.out, r)
-		}
+	if p := s.piece; p.job != nil {
+		p.chunk.Rows = p.rows
+		s.stream.out, s.piece = s.copies.Done(s.stream.out, p.job, p.chunk), nil
+		return
 	}
+	rows := slices.DeleteFunc(s.piece.rows, func(r connect.Record) bool { return r.Topic == "" })
+	s.copies.Stamp(rows)
+	s.stream.out = append(s.stream.out, rows...)
 	if s.at.incremental = s.piece.next; s.at.incremental == nil {
 		s.task.Log.Info("the incremental snapshot is complete")
 	}

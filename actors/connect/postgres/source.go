@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/refresh"
 )
 
 // source is the one task of a connector.
@@ -42,6 +43,8 @@ type source struct {
 	recent    recent
 	signals   *signalTopic // nil: there is none
 
+	copies       *refresh.Tracker
+	sent         map[tableName][]column // the columns of the last events, for tables with a copy
 	publication  publication
 	definitions  definitions
 	lineage      lineage
@@ -85,7 +88,7 @@ func (s *source) configure() (err error) {
 	if s.wanted, err = newSelection(config); err != nil {
 		return err
 	}
-	s.forms = newForms(config)
+	s.forms, s.copies = newForms(config), refresh.New(s.task, s.run)
 	s.messages, err = debezium.NewFilter(config, "message.prefix")
 	return err
 }
@@ -194,6 +197,7 @@ func (s *source) beginSnapshot(ctx context.Context, wanted func(tableName) bool,
 	if err != nil {
 		return err
 	}
+	s.copies.BeginSnapshot(refreshNames(tables))
 	s.snapshot.at.signals = s.at.signals
 	s.at = s.snapshot.at
 	s.returned = s.at
@@ -225,14 +229,19 @@ func (s *source) shape(ctx context.Context, r relation) (*table, error) {
 		types.keep(s.types)
 		s.types = types
 	}
-	return s.shaped(r), nil
+	t := s.shaped(r)
+	s.described(t)
+	return t, nil
 }
 
 // Poll returns rows of the snapshot, and then changes from the log. What belongs to one change is never in two answers.
 func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
+	definitions := s.definitions
 	records, err := s.poll(ctx)
 	if err != nil {
 		s.disconnect()
+		s.copies.Rollback()
+		s.definitions = definitions // so that what the lost records told of DDL is found again
 		if s.at = s.returned; ctx.Err() != nil {
 			err = nil
 		}
@@ -246,6 +255,7 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 		if s.definitions.text != "" {
 			last.SourceOffset[definitionsField] = s.definitions.text
 		}
+		s.copies.Save(last.SourceOffset)
 		s.progress.returned(s.returned.place())
 	} else if s.at.kind == transactionDone && !s.task.Checkpoints {
 		return nil, s.progress.alive(s.at.commit, false, true) // only other tables have changed
@@ -271,6 +281,7 @@ func (s *source) poll(ctx context.Context) ([]connect.Record, error) {
 	}
 	if s.snapshot != nil && s.snapshot.removals != nil {
 		if records, err := s.pollRemovals(ctx); err != nil || len(records) > 0 || s.snapshot.removals != nil {
+			s.copies.Stamp(records)
 			return records, err
 		}
 	}
@@ -304,13 +315,13 @@ func (s *source) pollSnapshot(ctx context.Context) ([]connect.Record, error) {
 			s.at.snapshot, s.at.snapshotLast, s.snapshot = false, true, nil
 			s.idle = debezium.SnapshotMode(s.task.Config) == "initial_only"
 			s.task.Log.Info("the snapshot is complete")
-			break
+			return s.copies.StampSnapshot(out, ""), nil
 		}
 		if size := len(s.snapshot.text); size > debezium.BatchBytes/limit && len(out)*size > debezium.BatchBytes {
 			break
 		}
 	}
-	return out, nil
+	return s.copies.StampSnapshot(out, s.snapshot.marker.Holds()), nil
 }
 
 // Stop ends the connections; the slot stays, for the next start, unless slot.drop.on.stop.

@@ -71,10 +71,13 @@ func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 	if err := errors.Join(s.readSignals(ctx), s.readPiece(ctx)); err != nil {
 		return nil, err
 	}
-	if time.Since(s.definitions.checked) >= s.task.Config.Millis("status.update.interval.ms") {
+	if s.definitionsDue() {
 		if err := s.checkDefinitions(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.readRefresh(ctx); err != nil {
+		return nil, err
 	}
 	wait := s.task.Config.Millis("poll.interval.ms")
 	if s.piece != nil {
@@ -176,6 +179,7 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 				return err
 			}
 		}
+		first := len(s.stream.out)
 		s.stream.out, err = s.run.Change(s.stream.out, t.Table, &c.Change)
 		for _, anyLabel := range []bool{false, true} { // the label is a new one, or else one that the catalog has no more
 			if !errors.Is(err, debezium.ErrOutdated) {
@@ -188,6 +192,7 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 				s.stream.out, err = s.run.Change(s.stream.out, t.Table, &c.Change)
 			}
 		}
+		s.copies.Stamp(s.stream.out[first:])
 		return err
 	}
 	message, err := parse(data)

@@ -35,9 +35,11 @@ type relation struct {
 
 func (r *relation) id() string { return r.schema + "." + r.name }
 
+func (r *relation) quoted() string { return pgx.Identifier{r.schema, r.name}.Sanitize() }
+
 // from names its rows in a query. Those of tables that inherit from it are theirs, as their changes are.
 func (r *relation) from() string {
-	name := pgx.Identifier{r.schema, r.name}.Sanitize()
+	name := r.quoted()
 	if !r.partitioned {
 		name = "ONLY " + name
 	}

@@ -74,7 +74,7 @@ func runSource(ctx context.Context, s Spec) (err error) {
 	offset := func(p connect.Position) connect.Position { return w.places.get(p) }
 	own := connect.SourceTask{
 		Connector: s.Connector, ID: s.ID, Config: s.Task, Offset: offset, Log: s.Log, Checkpoints: true,
-		CountDeleted: func(offsets int64) { s.Counters.Deleted.Add(offsets) },
+		CountDeleted: func(offsets int64) { s.Counters.Deleted.Add(offsets) }, Copies: copiesOf(s),
 	}
 	if err = w.from.Start(running, own); err != nil {
 		return unlessEnded(ctx, fmt.Errorf("starting: %w", err))

@@ -44,6 +44,8 @@ type Spec struct {
 	// Hide takes secrets out of what Counters tell. nil: there are none.
 	Hide func(string) string
 	Log  *slog.Logger
+	// Copies is connect.SourceTask.Copies for topics after the transforms. It may be nil.
+	Copies func(ctx context.Context, topics []string) (map[string]connect.Copy, error)
 }
 
 // Pause says whether a task should pause. The zero value is ready, and says no.

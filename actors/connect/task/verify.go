@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -70,21 +69,13 @@ func Verify(ctx context.Context, source, sink Spec, o VerifyOptions, report func
 // routed returns the topic after a connector's transforms. It refuses those that may change or drop rows.
 func routed(s *Spec, topic string) (string, error) {
 	steps, err := stepsOf(s)
-	r := connect.Record{Topic: topic, Value: connect.Data{Value: ""}}
-	for i := 0; i < len(steps) && err == nil; i++ {
-		step := steps[i]
-		switch name := step.class[strings.LastIndex(step.class, ".")+1:]; name {
-		case "RegexRouter", "ByLogicalTableRouter", "ToLogicalTopicRouter":
-			if step.only == nil || step.only(r) != step.negate {
-				r, _, err = step.apply(r)
-			}
-		case "ExtractNewRecordState", "ValueToKey", "ExtractField$Key", "InsertField$Value", "InsertHeader",
-			"DropHeaders":
-		default:
-			err = fmt.Errorf("%s has the transform %s, so the rows need not be equal", s.Connector, name)
-		}
+	if err != nil {
+		return "", err
 	}
-	return r.Topic, err
+	if i := slices.IndexFunc(steps, step.changesRows); i >= 0 {
+		return "", fmt.Errorf("%s has the transform %s, so the rows need not be equal", s.Connector, steps[i].name())
+	}
+	return route(steps, topic)
 }
 
 func awaitSource(ctx context.Context, s Spec, capture connect.Capture) error {

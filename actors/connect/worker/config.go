@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,6 +23,8 @@ type Config struct {
 	Login           func(connect.Config) ([]kgo.Opt, error)
 	Version, Commit string
 	Log             *slog.Logger // nil: slog.Default
+	// Copies returns the Iceberg tables that the brokers keep of some topics. It may be nil.
+	Copies func(ctx context.Context, topics []string) (map[string]connect.Copy, error)
 
 	dial dialer // to other workers; nil: by TCP
 }

@@ -54,6 +54,7 @@ func (w *Worker) begin(l lease) {
 		s.Log = slog.New(statusHandler{s.Log.Handler(), status, s.Hide}).With("task", l.Task)
 		s.Used = func(topic string) { w.used(l.TaskID, topic) }
 		s.Mine = func(ctx context.Context) error { return w.mine(ctx, l) }
+		s.Copies = (&copyFinder{worker: w}).find
 		s.Turned = func(paused bool) {
 			u.failed.Store(false)
 			state := StateRunning

@@ -50,6 +50,17 @@ func (s *taskStatus) warn(message string) bool {
 	return true
 }
 
+func (s *taskStatus) resolve(message string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.warnings = slices.DeleteFunc(s.warnings, func(has string) bool { return has == message })
+	text := strings.Replace("\n"+s.activity.Warning+"\n", "\n"+message+"\n", "\n", 1)
+	s.activity.Warning = strings.Trim(text, "\n")
+	if s.activity.State == StateRunning {
+		s.publish(s.activity)
+	}
+}
+
 // statusHandler passes the records of connect.Warn to a taskStatus, whatever the log level is.
 type statusHandler struct {
 	slog.Handler
@@ -59,7 +70,7 @@ type statusHandler struct {
 
 // Enabled implements slog.Handler.
 func (h statusHandler) Enabled(ctx context.Context, level slog.Level) bool {
-	return level == slog.LevelWarn || h.Handler.Enabled(ctx, level)
+	return level == slog.LevelWarn || level == slog.LevelInfo || h.Handler.Enabled(ctx, level)
 }
 
 // Handle implements slog.Handler.
@@ -67,6 +78,9 @@ func (h statusHandler) Handle(ctx context.Context, r slog.Record) error {
 	for a := range r.Attrs {
 		if a.Equal(slog.Bool(connect.StatusAttribute, true)) && !h.status.warn(h.hide(r.Message)) {
 			return nil
+		}
+		if a.Key == connect.ResolvedAttribute {
+			h.status.resolve(h.hide(a.Value.String()))
 		}
 	}
 	if !h.Handler.Enabled(ctx, r.Level) {

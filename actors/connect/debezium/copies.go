@@ -1,0 +1,60 @@
+package debezium
+
+import (
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
+	"github.com/troupe-broker/troupe/actors/connect/internal/placeholder"
+)
+
+// RefreshMode is the setting that says which tables are read again after their rows have changed without events.
+const RefreshMode = "snapshot.refresh.mode"
+
+// DeleteOfNothing returns the events that delete a row of zeros. They are true, and change nothing, if the table is
+// empty.
+func (r *Run) DeleteOfNothing(t *Table) []connect.Record {
+	cells := make([]Cell, len(t.fields))
+	for i := range cells {
+		cells[i].Kind = IsNull
+	}
+	before, key, err := r.read(t, cells, nil)
+	if err != nil { // the table can have no events
+		return nil
+	}
+	defer func(metadata bool) { r.Metadata = metadata }(r.Metadata)
+	r.Metadata = false
+	return r.deleted(nil, t, key, before)
+}
+
+// Holds returns the topic of the row that follows those that Add has returned.
+func (m *Marker) Holds() string {
+	if m.held == nil {
+		return ""
+	}
+	return m.held.Topic
+}
+
+func (r *Run) hasCopy(topic string) bool { return r.CopyOf != nil && r.CopyOf(topic) != nil }
+
+func (r *Run) diverged(topic string) {
+	if r.Diverged != nil {
+		r.Diverged(topic)
+	}
+}
+
+// texts returns headers with the values that the last row from read lacks or has inexactly, if a copy wants them.
+func (r *Run) texts(t *Table, cells, older []Cell) (headers []connect.Header) {
+	if len(r.lossy) == 0 || !r.hasCopy(t.topic) || !r.CopyOf(t.topic).Unchanged {
+		return nil
+	}
+	for _, i := range r.lossy {
+		c := known(cells, older, i)
+		if c.Kind == IsUnchanged {
+			c.Text = placeholder.Text
+		}
+		if f := &t.fields[i]; (c.Kind != IsNull || c.Text != "") && f.edit == nil {
+			text := connect.Data{Schema: connect.StringSchema, Value: c.Text}
+			headers = append(headers, connect.Header{Key: copymark.TextPrefix + f.name, Value: text})
+		}
+	}
+	return headers
+}

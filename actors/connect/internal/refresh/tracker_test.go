@@ -1,0 +1,226 @@
+package refresh
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
+)
+
+var orders = Name{"public", "orders"}
+
+// pipeline is a table of numbers, its connector, and a copy that follows the rules of package copymark.
+type pipeline struct {
+	*Tracker
+	settings connect.Config
+	hasCopy  bool
+	offset   connect.Position
+	shape    *debezium.Table
+
+	rows map[int]int // the table
+	job  *Job
+	held Chunk
+
+	copied         map[int][2]int64 // value and epoch
+	opened, swept  int64
+	reads, request int64
+}
+
+func newPipeline(settings connect.Config) *pipeline {
+	p := &pipeline{settings: settings, hasCopy: true, rows: map[int]int{}, copied: map[int][2]int64{}}
+	p.restart()
+	return p
+}
+
+func (p *pipeline) restart() {
+	task := connect.SourceTask{
+		Config: debezium.Settings.Filled(p.settings), Log: slog.New(slog.DiscardHandler),
+		Offset: func(connect.Position) connect.Position { return p.offset },
+	}
+	task.Copies = func(_ context.Context, topics []string) (map[string]connect.Copy, error) {
+		if !p.hasCopy {
+			return nil, nil
+		}
+		return map[string]connect.Copy{topics[0]: {Exists: true, Refresh: p.request}}, nil
+	}
+	run, _ := debezium.NewRun(task, debezium.Log{Place: func([]any, string) {}})
+	run.At(time.Now())
+	columns := []debezium.Column{{Codec: debezium.Int64, Name: "id"}, {Codec: debezium.Int64, Name: "v"}}
+	p.shape = run.Table(orders.Schema, orders.Table, columns, []string{"id"},
+		run.Source(debezium.SourceSchema("test", nil), "db"))
+	p.Tracker, p.job = New(task, run), nil
+	p.Capture(context.Background(), []Name{orders})
+	p.Described(orders, p.shape)
+}
+
+func cells(id, v int) []debezium.Cell {
+	return []debezium.Cell{
+		{Text: strconv.Itoa(id), Kind: debezium.IsText}, {Text: strconv.Itoa(v), Kind: debezium.IsText},
+	}
+}
+
+func idOf(r connect.Record) int { return int(r.Key.Value.(*connect.Struct).Values[0].(int64)) }
+
+// send commits records with the offset, and applies them to the copy.
+func (p *pipeline) send(records []connect.Record) {
+	p.offset = connect.Position{}
+	p.Save(p.offset)
+	for _, r := range records {
+		var m copymark.Mark
+		if last := r.Headers[len(r.Headers)-1]; last.Key == copymark.Header {
+			m = copymark.Parse(last.Value.Value.(string))
+		}
+		if event, ok := r.Value.Value.(*connect.Struct); ok && event.Get("after") != nil {
+			p.copied[idOf(r)] = [2]int64{event.Get("after").(*connect.Struct).Get("v").(int64), m.Epoch}
+		} else {
+			delete(p.copied, idOf(r)) // also for a void record, as other consumers do
+		}
+		p.opened = max(p.opened, m.Generation)
+		if m.Phase == copymark.Ended && m.Generation > p.swept {
+			p.swept = m.Generation
+			maps.DeleteFunc(p.copied, func(_ int, row [2]int64) bool { return row[1] < m.Generation })
+		}
+	}
+}
+
+// change sets a row, or deletes it if v is 0.
+func (p *pipeline) change(id, v int) {
+	c := &debezium.Change{Op: debezium.OpCreate, After: cells(id, v)}
+	if p.rows[id] = v; v == 0 {
+		c = &debezium.Change{Op: debezium.OpDelete, Before: cells(id, v)}
+		delete(p.rows, id)
+	}
+	for i, r := range p.held.Rows {
+		if idOf(r) == id {
+			p.held.Rows[i].Topic = ""
+		}
+	}
+	events, _ := p.run.Change(nil, p.shape, c)
+	p.Stamp(events)
+	p.send(events)
+}
+
+// work releases the chunk that is held, or reads one of two rows.
+func (p *pipeline) work() {
+	if job := p.job; job != nil {
+		p.job = nil
+		p.send(p.Done(nil, job, p.held))
+		return
+	}
+	time.Sleep(lookupEvery)
+	p.Look(context.Background())
+	synctest.Wait()
+	p.Look(context.Background())
+	p.job, p.held = p.Next(), Chunk{Shape: p.shape}
+	for _, id := range slices.Sorted(maps.Keys(p.rows)) {
+		if p.job == nil || p.held.Last != nil || p.job.After != nil && strconv.Itoa(id) <= p.job.After[0] {
+			continue
+		}
+		r, _ := p.run.Row(p.shape, cells(id, p.rows[id]), debezium.FromSignal)
+		p.held.Rows, p.reads = append(p.held.Rows, r), p.reads+1
+		if len(p.held.Rows) == 2 || p.job.Probe {
+			p.held.Last = []string{strconv.Itoa(id)}
+		}
+	}
+}
+
+func (p *pipeline) settle() {
+	for range 40 {
+		time.Sleep(time.Minute)
+		p.work()
+	}
+}
+
+func (p *pipeline) difference() error {
+	same := func(v int, row [2]int64) bool { return row[0] == int64(v) }
+	if p.opened > p.swept || !maps.EqualFunc(p.rows, p.copied, same) {
+		return fmt.Errorf("%v after generation %d of %d, want %v", p.copied, p.swept, p.opened, p.rows)
+	}
+	return nil
+}
+
+func TestACopyEndsUpEqualToItsTable(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		steps := rapid.SliceOfN(rapid.IntRange(0, 11*8*3-1), 0, 60).Draw(r, "steps")
+		var err error
+		synctest.Test(t, func(*testing.T) {
+			p := newPipeline(connect.Config{})
+			for _, n := range steps {
+				p.step(n%11, n/11%8, n/88)
+			}
+			p.hasCopy = true
+			p.settle()
+			err = p.difference()
+		})
+		if err != nil {
+			r.Fatal(err)
+		}
+	})
+}
+
+func (p *pipeline) step(kind, id, v int) {
+	switch kind {
+	case 0, 1, 2:
+		p.change(id, v)
+	case 3: // DDL
+		delete(p.rows, id)
+		p.rows[7-id] = 9
+		p.Changed(orders)
+		p.send(nil)
+	case 4: // a cascade
+		delete(p.rows, id)
+		p.Diverged(orders)
+		p.send(nil)
+	case 5:
+		clear(p.rows)
+		p.send(p.Truncated(nil, orders))
+	case 6:
+		p.hasCopy = v > 0
+		p.restart()
+	default:
+		p.work()
+	}
+}
+
+func TestRowsAreReadOnlyWhereTheyAreWanted(t *testing.T) {
+	for setting, want := range map[[2]string]int64{
+		{"snapshot.mode", "initial"}: 5, {"snapshot.mode", "no_data"}: 1, {debezium.RefreshMode, "never"}: 1,
+		{"snapshot.include.collection.list", "public.other"}: 1, {"skipped.operations", "d"}: 0,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipeline(connect.Config{setting[0]: setting[1]})
+			for id := range 5 {
+				p.change(id, 1)
+			}
+			p.Changed(orders)
+			p.settle()
+			if incomplete := p.opened > p.swept; p.reads != want || incomplete != (want == 1) {
+				t.Errorf("%v: %d rows were read, and incomplete is %t", setting, p.reads, incomplete)
+			}
+		})
+	}
+}
+
+func TestARequestIsServedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(connect.Config{})
+		p.rows[1], p.request = 1, time.Now().Add(time.Hour).UnixMilli() // the broker's clock is ahead
+		p.settle()
+		p.restart()
+		p.settle()
+		if err := p.difference(); err != nil || p.swept < p.request || p.reads != 1 {
+			t.Errorf("generation %d for %d, after %d reads: %v", p.swept, p.request, p.reads, err)
+		}
+	})
+}

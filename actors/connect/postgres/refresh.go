@@ -1,0 +1,203 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/refresh"
+)
+
+// This file connects the source to package refresh. A refresh reads its chunks as an incremental snapshot does.
+
+func (t tableName) forRefresh() refresh.Name { return refresh.Name{Schema: t.schema, Table: t.name} }
+
+func refreshNames(tables []tableName) (names []refresh.Name) {
+	for _, t := range tables {
+		names = append(names, t.forRefresh())
+	}
+	return names
+}
+
+// described takes the form of the next events of a table.
+func (s *source) described(t *table) {
+	name := tableName{t.schema, t.name}
+	s.copies.Described(name.forRefresh(), t.Table)
+	if s.sent == nil {
+		s.sent = map[tableName][]column{}
+	}
+	if s.copies.HasCopy(name.forRefresh()) {
+		s.sent[name] = t.columns
+	}
+}
+
+// lacksSent reports, once, that the last events had a column that a table no longer has. It may have come and gone
+// between two looks at the catalog.
+func (s *source) lacksSent(d definition) bool {
+	name := tableName{d.Schema, d.Name}
+	lacks := slices.ContainsFunc(s.sent[name], func(c column) bool {
+		text := fmt.Sprint(c.name, " ", c.oid, " ", c.modifier)
+		return !slices.ContainsFunc(d.Columns, func(has definitionPart) bool { return has.Text == text })
+	})
+	if lacks {
+		delete(s.sent, name)
+	}
+	return lacks
+}
+
+// definitionsDue reports whether to look for DDL. With copies that happens soon after each write to the WAL, but takes
+// no more than a twentieth of the time.
+func (s *source) definitionsDue() bool {
+	const pauseMin = 250 * time.Millisecond
+	d := &s.definitions
+	age := time.Since(d.checked)
+	written := max(s.at.commit, s.stream.idleAt) > d.checkedAt
+	return age >= s.task.Config.Millis("status.update.interval.ms") ||
+		s.copies.HasCopies() && written && age >= max(pauseMin, 20*d.took)
+}
+
+// hidesRows reports changes that changeSince cannot prove, but that may leave a copy with other values than the table:
+// a new column that was rewritten or that replaces a dropped one, and a table that has joined the publication.
+func (d definition) hidesRows(f fingerprint) bool {
+	added := slices.DeleteFunc(slices.Clone(d.Columns), func(c definitionPart) bool { return c.Number <= f.lastColumn })
+	now := d.fingerprint()
+	published := func(p definitionPart) bool { return p.Number > f.lastOID && p.Text == "" }
+	return slices.ContainsFunc(d.Others, published) ||
+		len(added) > 0 && (now.files != f.files || now.lastColumn != f.lastColumn+uint32(len(added)))
+}
+
+// followDefinitions tells the copies what DDL has done since the fingerprints in was.
+func (s *source) followDefinitions(ctx context.Context, was definitions, all []definition) error {
+	var names []refresh.Name
+	kept := 0
+	for _, d := range all {
+		names = append(names, refresh.Name{Schema: d.Schema, Table: d.Name})
+		if _, ok := was.of[d.OID]; ok {
+			kept++
+		}
+	}
+	s.copies.Capture(ctx, names)
+	for i, d := range all {
+		lacks := s.lacksSent(d)
+		switch old, ok := was.of[d.OID]; {
+		case !ok && kept < len(was.of), ok && d.changeSince(old) != "": // it may have replaced a table that is gone
+			s.copies.Changed(names[i])
+		case lacks, ok && d.hidesRows(old):
+			s.copies.Doubt(names[i])
+		case ok && d.fingerprint().lastColumn > old.lastColumn:
+			s.copies.Extended(names[i])
+		}
+	}
+	for _, name := range s.copies.Undescribed() {
+		r, err := s.describePublished(ctx, tableName{name.Schema, name.Table})
+		if err == nil && len(r.columns) > 0 {
+			_, err = s.shape(ctx, r)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readRefresh reads the next chunk of a refresh, unless rows are waiting.
+func (s *source) readRefresh(ctx context.Context) error {
+	s.copies.Look(ctx)
+	if s.piece != nil {
+		return nil
+	}
+	job := s.copies.Next()
+	if job == nil {
+		return nil
+	}
+	p, err := s.refreshPiece(ctx, job)
+	if errors.Is(err, errTooEarly) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("reading a chunk of %s: %w", job.Name, explain(err))
+	}
+	p.until, err = endOfLog(ctx, s.db)
+	s.piece = p
+	return explain(err)
+}
+
+func (s *source) refreshPiece(ctx context.Context, job *refresh.Job) (*piece, error) {
+	p := &piece{job: job, at: map[string]int{}, read: time.Now()}
+	r, err := s.describePublished(ctx, tableName{job.Schema, job.Table})
+	p.table = &table{relation: r}
+	if err != nil || len(r.columns) == 0 {
+		return p, err
+	}
+	if p.table, err = s.shape(ctx, r); err != nil {
+		return nil, err
+	}
+	p.order, p.key, p.chunk.Shape = r.key, r.key, p.table.Table
+	// A query without rows does not say what it has seen.
+	var visible string
+	var hidden bool
+	err = s.db.QueryRow(ctx, `SELECT txid_current_snapshot()::text,
+		coalesce(row_security_active(to_regclass($1)), false)`, r.quoted()).Scan(&visible, &hidden)
+	if err == nil {
+		_, err = s.upToDate(visible)
+	}
+	if err != nil {
+		return nil, err
+	}
+	limit := s.pieceLimit()
+	query := selectPiece(&r, "", job.After != nil, limit)
+	switch {
+	case hidden:
+		p.chunk.Unreadable = errors.New("row-level security hides rows: give database.user BYPASSRLS")
+		return p, nil
+	case job.Probe:
+		query = selectAll(&r, ", txid_current_snapshot()::text") + " LIMIT 1"
+	case len(r.key) == 0:
+		p.chunk.Unreadable = refresh.ErrNoKey
+		return p, nil
+	}
+	last, err := s.fillUnchanged(ctx, p, query, job.After)
+	if senseless(err) {
+		p.rows, p.chunk.Unreadable = nil, err
+		return p, nil
+	}
+	s.pieceRows = 0
+	if len(p.rows) == limit || p.full() {
+		p.chunk.Last, s.pieceRows = last, 2*len(p.rows)
+	}
+	return p, err
+}
+
+// fillUnchanged is fill, unless DDL has changed the table since it was described. The rows would then be read by the
+// wrong types, and the next attempt starts over.
+func (s *source) fillUnchanged(ctx context.Context, p *piece, query string, after []string) ([]string, error) {
+	last, err := s.fill(ctx, p, query, after)
+	if s.db.IsClosed() {
+		return nil, err
+	}
+	was := p.table.relation
+	now, failed := s.describePublished(ctx, tableName{was.schema, was.name})
+	if failed != nil {
+		return nil, failed
+	}
+	if !slices.Equal(now.columns, was.columns) || errors.Is(err, debezium.ErrOutdated) {
+		return nil, errTooEarly
+	}
+	return last, err
+}
+
+// completeFrom gives an update the large values that it has left unchanged, from the waiting row that it outdates. The
+// copy would otherwise take them from its own row, which the refresh is there to replace.
+func (p *piece) completeFrom(row int, t *table, c *change) {
+	if row >= len(p.cells) || p.rows[row].Topic == "" {
+		return
+	}
+	for i := range min(len(c.After), len(t.columns)) {
+		at := p.table.column(t.columns[i].name)
+		if c.After[i].Kind == debezium.IsUnchanged && at >= 0 && p.table.columns[at].oid == t.columns[i].oid {
+			c.After[i] = p.cells[row][at]
+		}
+	}
+}
