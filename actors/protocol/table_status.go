@@ -10,6 +10,8 @@ const (
 	TableRunning  TableState = "running"
 	TableRetrying TableState = "retrying" // a failure that may pass, such as an outage of the store
 	TableStopped  TableState = "stopped"  // until an operator acts
+	// TableIncomplete is TableRunning for a copy of a database table that may differ from it.
+	TableIncomplete TableState = "incomplete"
 )
 
 // TableStatus describes the Iceberg table of a topic. The leader of the topic's partition 0 writes the table, and only
@@ -25,7 +27,7 @@ type TableStatus struct {
 	Mode     string // append or upsert; empty until the table exists
 
 	State           TableState
-	Problem, Advice string   // why the table is retrying or stopped, and what to do
+	Problem, Advice string   // why the table is retrying, stopped or incomplete, and what to do
 	Warnings        []string // such as offsets that were skipped
 
 	Lag      int64 // offsets below the last stable offset that the table lacks; -1 if unknown
@@ -40,4 +42,10 @@ type TableStatus struct {
 
 	LastCommit              int64 // 0 before the first
 	Commits, CommitFailures int64 // since the writer started on this broker
+
+	// Appends says that the table is or will be in append mode. Otherwise it may be a copy of a database table.
+	Appends bool
+	// Refresh, unless 0, requests all rows of that table from its connector, with a generation of at least this number.
+	Refresh    int64
+	Refreshing bool // they are arriving
 }

@@ -474,9 +474,15 @@ var (
 		Next:   "troupe topic describe TOPIC",
 		Alerts: []string{"TroupeIcebergTableStopped"},
 	})
+	TableDiffers = define(Condition{
+		Name: "table-differs", Check: "iceberg tables", Severity: Fail, Subject: Topic,
+		Means:  "An Iceberg table is incomplete: it may differ from the database table that it copies",
+		Next:   "troupe topic describe TOPIC",
+		Alerts: []string{"TroupeIcebergTableDiffers"},
+	})
 	TableLags = define(Condition{
 		Name: "table-lags", Check: "iceberg tables", Severity: Warn, Subject: Topic,
-		Means:  "An Iceberg table lags, is retrying or has an unknown state",
+		Means:  "An Iceberg table lags, is being refreshed, is retrying or has an unknown state",
 		Next:   "troupe topic describe TOPIC",
 		Alerts: []string{"TroupeIcebergTableLags"},
 	})

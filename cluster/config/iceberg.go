@@ -71,6 +71,10 @@ var icebergTopicKeys = []Key{
 	{Name: IcebergRetentionWait, Type: Long, Default: "86400000", Valid: atLeast(0), Enforced: true,
 		Doc: "Milliseconds for which retention and compaction keep records and tombstones that the table lacks, " +
 			"unless their disk is 90% full; 0 does not wait."},
+	{Name: "iceberg.dropped.columns", Type: String, Default: "keep", Valid: oneOf("keep", "drop"), Enforced: true,
+		Doc: "Whether a copy of a database table keeps or drops the columns that its source has dropped."},
+	{Name: "iceberg.accept.incomplete", Type: Long, Default: "0", Valid: atLeast(0), Enforced: true,
+		Doc: "Accepts the differences of an incomplete table that arose up to this time, which its status names."},
 	{Name: "iceberg.claim.from", Type: String, Default: "", Enforced: true,
 		Doc: "Lets a copied or recovered cluster take over the table of its original, which the table's status names."},
 }

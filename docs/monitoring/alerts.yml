@@ -217,6 +217,13 @@ groups:
         annotations:
           summary: "The Iceberg table of {{ $labels.topic }} is stopped on {{ $labels.instance }}"
           description: "Act before retention deletes what it lacks. 'troupe topic describe TOPIC' shows the reason."
+      - alert: TroupeIcebergTableDiffers
+        expr: troupe_iceberg_state{state="incomplete"} > 0 unless ignoring (state) troupe_iceberg_refreshing > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The Iceberg table of {{ $labels.topic }} is incomplete"
+          description: "It may differ from its source table. 'troupe topic describe TOPIC' shows the reason."
       - alert: TroupeIcebergTableLags
         expr: |
           troupe_iceberg_lag_seconds > clamp_min(5 * troupe_iceberg_commit_interval_seconds, 60)

@@ -26,14 +26,18 @@ type IcebergTable struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 	Node      int32  `json:"node" doc:"the leader of partition 0, which writes the table; -1 for none"`
-	State     string `json:"state" doc:"starting, waiting for the first record, running, retrying, stopped or unknown"`
+	State     string `json:"state" doc:"starting, waiting (for a record), running, incomplete, retrying, stopped, unknown"`
 	Mode      string `json:"mode,omitempty" doc:"append or upsert; absent until the table exists"`
 	Location  string `json:"location,omitempty" doc:"the table's directory"`
 	Metadata  string `json:"metadata_location,omitempty" doc:"its current metadata file"`
 
-	Problem  string   `json:"problem,omitempty" doc:"why it is retrying, stopped or unknown"`
+	Problem  string   `json:"problem,omitempty" doc:"why it is incomplete, retrying, stopped or unknown"`
 	Advice   string   `json:"advice,omitempty" doc:"what to do about the problem"`
 	Warnings []string `json:"warnings,omitempty"`
+
+	Appends    bool  `json:"appends,omitempty" doc:"it is or will be in append mode"`
+	Refresh    int64 `json:"refresh_request,omitempty" doc:"set while it needs all rows of its source table again"`
+	Refreshing bool  `json:"refreshing,omitempty" doc:"those are arriving"`
 
 	Lag           int64      `json:"lag" doc:"committed offsets that the table lacks, -1 if unknown"`
 	LagSeconds    float64    `json:"lag_seconds" doc:"since the table had last caught up"`
@@ -101,7 +105,7 @@ func newIcebergTable(s tagged.Table, missing []MissingNode, now time.Time) Icebe
 		Warnings: s.Warnings, Lag: s.Lag, LagSeconds: float64(s.LagTime) / 1000,
 		Lagging: s.LagTime/5 > s.Interval && s.LagTime > time.Minute.Milliseconds(),
 		Rows:    s.Rows, Files: s.Files, Bytes: s.Bytes, DeadLetters: s.DeadLetters, Skipped: s.Skipped,
-		Query: scanQuery(s.Location),
+		Query: scanQuery(s.Location), Appends: s.Appends, Refresh: s.Refresh, Refreshing: s.Refreshing,
 	}
 	if s.External {
 		t.Query = scanQuery(s.Metadata)

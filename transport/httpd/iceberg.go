@@ -23,6 +23,11 @@ func (c collector) tables(out chan<- prometheus.Metric) {
 		if s.LastCommit > 0 {
 			gauge("troupe_iceberg_last_commit_timestamp_seconds", "Time of the last commit.", float64(s.LastCommit)/1e3)
 		}
+		var refreshing float64
+		if s.Refreshing {
+			refreshing = 1
+		}
+		gauge("troupe_iceberg_refreshing", "1 while the source of an incomplete table is being read.", refreshing)
 		gauge("troupe_iceberg_rows", "Rows of a table.", float64(s.Rows))
 		gauge("troupe_iceberg_files", "Data files of a table's current snapshot.", float64(s.Files))
 		gauge("troupe_iceberg_dead_letters", "Records in the dead-letter table.", float64(s.DeadLetters))

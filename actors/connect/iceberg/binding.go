@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -117,24 +118,57 @@ func (w *writer) changeLayout(ctx context.Context, row *columns.Shape, hasValue 
 
 // evolve sets the IDs in row, and returns the change that the table needs for them, or nil.
 func (w *writer) evolve(t *table.Table, row *columns.Shape) (*format.Change, error) {
-	schema := *t.Schema()
-	e := columns.Evolution{Fields: schema.Fields, LastID: t.LastColumnID}
-	if json.Unmarshal([]byte(t.Properties[columns.SourcesKey]), &e.Sources) != nil || e.Sources == nil {
-		e.Sources = columns.Sources{}
+	e := evolutionOf(t)
+	if u := w.upserts; u != nil && t == w.table {
+		e.Exact, e.Latest = u.copy.Exact && u.declared, u.latest
 	}
-	if err := e.Evolve(row); err != nil || !e.SchemaChanged && !e.SourcesChanged {
+	if err := e.Evolve(row); err != nil {
 		return nil, err
+	}
+	change := changeOf(t, e)
+	if change == nil {
+		return nil, nil
 	}
 	for _, warning := range e.Warnings {
 		w.warn(warning)
 	}
+	if e.Replaced != nil {
+		w.upserts.noteReplaced()
+	}
+	if slices.ContainsFunc(e.Replaced, w.isPartitionSource) {
+		change.Properties[partitionKey] = "replaced" // followSettings finds the new column
+	}
+	return change, nil
+}
+
+func evolutionOf(t *table.Table) *columns.Evolution {
+	e := &columns.Evolution{Fields: t.Schema().Fields, LastID: t.LastColumnID}
+	if json.Unmarshal([]byte(t.Properties[columns.SourcesKey]), &e.Sources) != nil || e.Sources == nil {
+		e.Sources = columns.Sources{}
+	}
+	return e
+}
+
+// changeOf returns the commit of an evolution, or nil.
+func changeOf(t *table.Table, e *columns.Evolution) *format.Change {
+	if !e.SchemaChanged && !e.SourcesChanged {
+		return nil
+	}
 	sources, _ := json.Marshal(e.Sources) // it cannot fail
 	change := &format.Change{Properties: map[string]string{columns.SourcesKey: string(sources)}}
 	if e.SchemaChanged {
+		schema := *t.Schema()
 		schema.ID, schema.Fields = t.NextSchemaID(), e.Fields
 		change.Schema = &schema
 	}
-	return change, nil
+	return change
+}
+
+// forgetProjections has each shape bound again.
+func (w *writer) forgetProjections() {
+	if w.binding != nil {
+		clear(w.binding.projections)
+	}
 }
 
 // followSettings applies a new iceberg.partition.by. Its columns may be missing until the table has a value.

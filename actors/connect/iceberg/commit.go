@@ -30,6 +30,7 @@ type batch struct {
 type sealed struct {
 	rules.Batch
 	snapshotID int64
+	sweeps     []rules.Sweep
 }
 
 // makeRoom keeps the batch within its bounds, and completes what an earlier error has interrupted.
@@ -50,19 +51,19 @@ func (w *writer) seal(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := errors.Join(w.rows.store(ctx), w.dead.rows.store(ctx)); err != nil {
+	if err := errors.Join(w.rows.store(ctx), w.dead.rows.store(ctx), w.upserts.findSweepOffsets(ctx)); err != nil {
 		return err
 	}
 	b := rules.Batch{
 		Spans: map[int32]rules.Span{}, Skipped: w.batch.skipped, Warnings: w.batch.warnings,
-		DeadLetters: w.dead.files(),
+		DeadLetters: w.dead.files(), Copy: w.upserts.sealCopy(),
 	}
 	for partition, at := range w.partitions {
 		if at.read.Next > at.committed {
 			b.Spans[partition] = rules.Span{From: at.committed, To: at.read}
 		}
 	}
-	w.batch = batch{sealed: &sealed{b, table.NewSnapshotID()}}
+	w.batch = batch{sealed: &sealed{b, table.NewSnapshotID(), w.upserts.dueSweeps()}}
 	return nil
 }
 
@@ -72,7 +73,7 @@ func (w *writer) hasBatch() bool {
 			return true
 		}
 	}
-	return false
+	return w.batch.sealed != nil || w.upserts != nil && (w.upserts.unsaved || w.upserts.dueSweeps() != nil)
 }
 
 // commit commits the batch. After a retriable error it must be called again.
@@ -131,7 +132,7 @@ func (w *writer) plan(ctx context.Context, b *sealed) (_ *table.Edit, err error)
 	}
 	e.Added = w.rows.complete()
 	if err = w.table.CheckStored(ctx, slices.Concat(e.Added, w.dead.rows.complete())); err == nil && w.upserts != nil {
-		err = w.upserts.plan(ctx, e)
+		err = w.upserts.plan(ctx, e, b.sweeps)
 	}
 	return e, err
 }
@@ -152,6 +153,9 @@ func (w *writer) flush(ctx context.Context) error {
 	if err := w.keepOwner(ctx); err != nil {
 		return err
 	}
+	if err := w.upserts.beforeFlush(ctx); err != nil {
+		return err
+	}
 	for w.hasBatch() { // twice if offsets have advanced since the batch was sealed
 		if err := w.commit(ctx); err != nil {
 			return err
@@ -163,7 +167,9 @@ func (w *writer) flush(ctx context.Context) error {
 				rules.ErrFenced, at.committed, partition, has)
 		}
 	}
-	w.upserts.noteFlush()
+	if err := w.upserts.afterFlush(ctx); err != nil {
+		return err
+	}
 	if err := w.followSettings(ctx, false); err != nil {
 		return err
 	}

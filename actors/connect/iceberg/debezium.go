@@ -72,7 +72,9 @@ func (u *upserts) plainEvent(v value, raw []byte) (value, error) {
 		u.warn("values without a schema have Debezium's placeholder for unchanged data: write them with a schema, or " +
 			"give the source table REPLICA IDENTITY FULL")
 	}
-	switch plainOperation(raw) {
+	op := plainOperation(raw)
+	u.copy.Database = u.copy.Database || op != ""
+	switch op {
 	case debezium.OpDelete:
 		return value{}, nil
 	case debezium.OpTruncate:
@@ -144,9 +146,11 @@ func (u *upserts) hold(row *connect.Struct, r *columns.Row, key rowKey) (bool, e
 	return true, nil
 }
 
+var errUnchanged = errors.New("the event lacks this unchanged value, and the table has no earlier row with it: " +
+	"give the source table REPLICA IDENTITY FULL")
+
 func (in *incomplete) failure() error {
-	return fmt.Errorf("%s: the event lacks this unchanged value, and the table has no earlier row with it: "+
-		"give the source table REPLICA IDENTITY FULL", in.row.Schema.Fields[in.missing[0]].Name)
+	return fmt.Errorf("%s: %w", in.row.Schema.Fields[in.missing[0]].Name, errUnchanged)
 }
 
 // completeRows adds the incomplete rows to the batch, whose files are stored. It may be repeated after an error.
@@ -226,6 +230,9 @@ func (u *upserts) completeFrom(ctx context.Context, path string, rows map[int64]
 
 // giveUp makes a dead letter of an event, and leaves the previous row in place.
 func (u *upserts) giveUp(ctx context.Context, in *incomplete, why error) error {
+	if err := u.noteDeadLetter(ctx, in.record, errors.Is(why, errUnchanged)); err != nil {
+		return err
+	}
 	if err := u.reject(ctx, in.record, why); err != nil {
 		return err
 	}

@@ -56,6 +56,7 @@ func (w *writer) rowIn(doc jsondoc.Value) (rowDocument, error) {
 		row = rowDocument{Value: doc.Get("payload"), wrapped: true, integers: true}
 	}
 	if w.upserts != nil && isChangeEvent(row.Value) {
+		w.upserts.copy.Database = true
 		return rowAfter(row.Value)
 	}
 	return row, nil

@@ -74,6 +74,9 @@ func textAt(v value, path ...string) string {
 		return text
 	}
 	member := v.shape.Member(path[0])
+	if member == nil {
+		return ""
+	}
 	return textAt(value{member.Shape, member.Get(data)}, path[1:]...)
 }
 

@@ -23,7 +23,7 @@ var Sink = connect.Plugin{
 	Class: "iceberg-sink", Version: "1.0", Doc: "Writes each topic to an Apache Iceberg table, exactly once.",
 	Settings:  slices.Concat(lakeSettings, storeSettings, tableSettings),
 	Converter: "org.apache.kafka.connect.converters.ByteArrayConverter", KeepsNulls: true,
-	Check: check, Review: review, Tasks: tasks,
+	Check: check, Review: review, Tasks: tasks, Copies: copies,
 	Sink:         func() connect.Sink { return &TableSink{} },
 	AlterOffsets: func(connect.Config, []connect.SourceOffset) error { return errOffsets },
 	ResetOffsets: func(connect.Config) error { return errOffsets },
@@ -43,6 +43,8 @@ const (
 
 	keyFormatSetting  = "iceberg.key.format"
 	columnsMaxSetting = "iceberg.json.max.columns"
+	acceptSetting     = "iceberg.accept.incomplete"
+	droppedSetting    = "iceberg.dropped.columns"
 
 	auto, appendMode, upsertMode = "auto", "append", "upsert"
 
@@ -123,6 +125,10 @@ var tableSettings = connect.Settings{
 		Group: "Table", Doc: "Target size of data files."},
 	{Name: onDataLoss, Type: connect.Text, Default: "stop", Valid: connect.OneOf("stop", "continue"), Group: "Table",
 		Doc: "Whether to stop or continue when records are deleted from the topic before the table has them."},
+	{Name: droppedSetting, Type: connect.Text, Default: "keep", Valid: connect.OneOf("keep", "drop"), Group: "Table",
+		Doc: "Whether a copy of a database table keeps or drops the columns that its source has dropped."},
+	{Name: acceptSetting, Type: connect.Long, Default: "0", Valid: connect.AtLeast(0), Group: "Table",
+		Doc: "Accepts the differences of an incomplete table that arose up to this time, which its status names."},
 }
 
 // columnsMaxRange leaves room below the limit of a table's fields.

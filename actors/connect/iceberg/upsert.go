@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
 )
 
@@ -38,7 +40,7 @@ type change struct {
 	position int64
 }
 
-// upserts keeps one row for each key. Its methods without a context accept nil.
+// upserts keeps one row for each key. The methods that every writer calls accept nil.
 type upserts struct {
 	*writer
 	changes   map[keyHash]change
@@ -47,6 +49,7 @@ type upserts struct {
 	keys      map[string][]rowKey
 	cached    int
 	incompleteRows
+	copying
 
 	// tombstoneAge is delete.retention.ms of a compacted topic, and otherwise -1. If the table was not flushed for that
 	// long, compaction may have removed tombstones up to the time behindUntil.
@@ -58,6 +61,7 @@ func newUpserts(w *writer, topic connect.Config, flushed int64) *upserts {
 		writer: w, changes: map[keyHash]change{}, deletes: map[keyHash]rowKey{}, keys: map[string][]rowKey{},
 		tombstoneAge: -1, flushed: flushed,
 	}
+	u.columns = map[*columns.Shape][]rules.Column{}
 	if isCompacted(topic) {
 		u.tombstoneAge = topic.Int("delete.retention.ms")
 	}
@@ -74,11 +78,24 @@ func (u *upserts) checkBehind() {
 	}
 }
 
-func (u *upserts) noteFlush() {
-	if u != nil {
-		u.checkBehind()
-		u.flushed = now()
+func (u *upserts) beforeFlush(ctx context.Context) error {
+	if u != nil && u.batch.sealed == nil {
+		u.accept()
 	}
+	return u.findSweepOffsets(ctx)
+}
+
+func (u *upserts) afterFlush(ctx context.Context) error {
+	if u == nil {
+		return nil
+	}
+	if u.copy.Version != u.table.Checkpoint.Copy.Current() {
+		return fmt.Errorf("%w: the table's state as a copy has changed", rules.ErrFenced)
+	}
+	u.checkBehind()
+	u.flushed = now()
+	u.reportCopy()
+	return u.dropFormerColumns(ctx)
 }
 
 // noteGap is told of a record that does not have the next offset.
@@ -87,36 +104,71 @@ func (u *upserts) noteGap(r *columns.Row) {
 	if r.Timestamp <= u.behindUntil && len(u.table.Data) > 0 {
 		u.warn("the table was behind for longer than delete.retention.ms, so it may have rows whose tombstones were " +
 			"compacted away: " + startOver)
+		u.noteLoss("compaction may have removed deletes before the table had them", u.behindUntil)
 	}
 }
 
 var errNoKey = errors.New("the record has no key, and the table is in upsert mode")
 
-func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) {
+// decode returns the row of a record, which is null for a delete. The error may be errTruncate.
+func (u *upserts) decode(ctx context.Context, source *connect.Record, r *columns.Row) (value, error) {
+	v, err := u.valueOf(ctx, source, r)
+	if err != nil {
+		return v, err
+	}
 	debezium := isEnvelope(v.shape)
 	if v.shape != nil && u.table.Properties[keysKey] == "" {
-		if err := u.setProperty(ctx, keysKey, map[bool]string{true: bySchema, false: asBytes}[debezium]); err != nil {
-			return err
+		byFields := debezium || u.copy.Database && v.shape.Kind == format.Struct
+		if err := u.setProperty(ctx, keysKey, map[bool]string{true: bySchema, false: asBytes}[byFields]); err != nil {
+			return v, err
 		}
 	}
 	if debezium {
-		v, err = rowOf(v)
+		u.observeEnvelope(v, r)
+		after := v.shape.Member("after").Shape
+		if v, err = rowOf(v); u.mark.Void {
+			v.shape = after
+		}
 	} else if v.shape != nil && !v.shape.Kind.IsNested() {
 		v, err = u.plainEvent(v, r.Value)
 	}
 	if errors.Is(err, errTruncate) {
+		return v, err
+	}
+	return v, unfit(err)
+}
+
+// addVoid gives the table the columns of a record that has no row.
+func (u *upserts) addVoid(ctx context.Context, row *columns.Shape) error {
+	if !u.declared {
+		return nil
+	}
+	_, err := u.bind(ctx, row)
+	return err
+}
+
+func (u *upserts) add(ctx context.Context, source *connect.Record, r *columns.Row) error {
+	u.beginRecord(r)
+	v, err := u.decode(ctx, source, r)
+	if errors.Is(err, errTruncate) {
 		return u.truncate()
 	} else if err != nil {
-		return unfit(err)
+		return err
+	}
+	u.observeColumns(v.shape, r)
+	if u.mark.Void {
+		return u.addVoid(ctx, v.shape)
 	}
 	if r.Key == nil {
 		return unfit(errNoKey)
 	}
 	var row *connect.Struct
 	if v.data != nil {
-		if row, err = u.project(ctx, v, r); err != nil { // which may commit the batch
+		again := func() (value, error) { return u.decode(ctx, source, r) }
+		if row, err = u.projectCopy(ctx, v, r, again); err != nil { // which may commit the batch
 			return err
 		}
+		u.copy.AddRow(u.mark.Epoch)
 	}
 	key := rowKey{timestamp: r.Timestamp, partition: r.Partition}
 	key.hash, err = u.hash(ctx, r.Key)
@@ -140,6 +192,7 @@ func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) 
 	}
 	if !held {
 		delete(u.incomplete, key.hash)
+		u.noteWholeRow(key.hash)
 	}
 	u.changes[key.hash] = latest
 	if earlier.file != nil {
@@ -168,6 +221,9 @@ func (u *upserts) write(row *connect.Struct, size int64, key rowKey) (change, er
 
 // truncate deletes all rows.
 func (u *upserts) truncate() error {
+	if u.mark.Generation > 0 { // a sweep does it, and only for this source
+		return nil
+	}
 	if len(u.starts) > 1 {
 		return &StopError{"the source table was truncated, and that event has no order among several partitions",
 			"copy the source table again, to a new topic"}
@@ -179,14 +235,16 @@ func (u *upserts) truncate() error {
 	}
 	clear(u.changes)
 	u.incompleteRows, u.truncated = incompleteRows{}, true
+	u.copy.Remove(func(rules.Fault) bool { return true })
 	return nil
 }
 
-// plan adds the deletes of the batch to its commit.
-func (u *upserts) plan(ctx context.Context, e *table.Edit) error {
+// plan adds the deletes of the batch and of its sweeps to its commit.
+func (u *upserts) plan(ctx context.Context, e *table.Edit, sweeps []rules.Sweep) error {
+	s := &sweeper{table: u.table, sweeps: sweeps, unknown: map[string]bool{}}
 	outlasted := map[*file][]int64{}
 	for _, f := range u.table.Data {
-		if u.truncated {
+		if u.truncated || s.takesAll(f) {
 			e.Removed[f.Path] = true
 			continue
 		}
@@ -199,22 +257,36 @@ func (u *upserts) plan(ctx context.Context, e *table.Edit) error {
 					outlasted[c.file] = append(outlasted[c.file], c.position)
 				}
 			})
-		if err == nil && replaced != nil {
-			err = u.table.Delete(e, f, append(replaced, deleted...))
+		if err == nil && !s.isIdle() {
+			deleted, err = u.table.Deleted(ctx, f)
+		}
+		if err == nil {
+			err = u.planFile(ctx, e, s, f, deleted, replaced)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for _, f := range u.rows.files {
-		if deleted := slices.Concat(f.deleted, outlasted[f]); deleted != nil {
-			slices.Sort(deleted)
-			if err := u.table.Delete(e, f.File, slices.Compact(deleted)); err != nil {
-				return err
-			}
+		if err := u.planFile(ctx, e, s, f.File, nil, slices.Concat(f.deleted, outlasted[f])); err != nil {
+			return err
 		}
 	}
+	s.finish(e.Checkpoint.Copy)
 	return nil
+}
+
+// planFile deletes the replaced and the stale rows of a file that has some deleted rows already.
+func (u *upserts) planFile(ctx context.Context, e *table.Edit, s *sweeper, f format.File, deleted, replaced []int64,
+) error {
+	all := slices.Concat(deleted, replaced)
+	slices.Sort(all)
+	all = slices.Compact(all)
+	stale, err := s.stale(ctx, f, all)
+	if err != nil || replaced == nil && stale == nil {
+		return err
+	}
+	return u.table.Delete(e, f, append(all, stale...))
 }
 
 // scan visits the live rows of a data file whose keys are wanted. If there are any, it returns the deleted positions.
@@ -244,6 +316,7 @@ func (u *upserts) committed() {
 	if u == nil {
 		return
 	}
+	u.loadCopy()
 	known := u.keys
 	for _, f := range u.rows.files {
 		known[f.Path] = slices.Clone(f.keys) // without the spare capacity

@@ -38,6 +38,10 @@ type writer struct {
 	topicID    string
 	starts     []connect.OffsetRange // of all partitions, for a table that does not exist yet
 	partitions map[int32]*progress
+	// lostAt is when the topic was seen to lack its first records, in Unix milliseconds, or 0.
+	lostAt int64
+	// flattened says that auto has chosen append mode for change events without their envelope.
+	flattened bool
 
 	table   *table.Table // nil until it exists
 	rows    *buffer
@@ -58,9 +62,12 @@ type progress struct {
 	read      rules.Position
 }
 
+func (l *Lake) tableNameOf(c connect.Config, topic string) string {
+	return l.vendor.TableName(cmp.Or(c.Text(tableName), strings.ReplaceAll(topic, ".", "_")))
+}
+
 func newWriter(lake *Lake, task connect.SinkTask, topic string) *writer {
-	name := cmp.Or(task.Config.Text(tableName), strings.ReplaceAll(topic, ".", "_"))
-	name = lake.vendor.TableName(name)
+	name := lake.tableNameOf(task.Config, topic)
 	w := &writer{
 		lake: lake, task: task, topic: topic, name: catalog.Name{Namespace: lake.namespace, Table: name},
 		partitions: map[int32]*progress{},
@@ -93,6 +100,10 @@ func (w *writer) open(ctx context.Context, partitions []int32, starts map[connec
 	if i >= 0 && w.table == nil {
 		return connect.Retriable(fmt.Errorf("partition %d of the topic is unavailable", i))
 	}
+	if w.lostAt == 0 && slices.ContainsFunc(w.starts, func(log connect.OffsetRange) bool { return log.Start > 0 }) {
+		w.lostAt = now()
+		w.noteLateStart()
+	}
 	for _, partition := range partitions {
 		log := connect.OffsetRange{Start: -1, End: -1}
 		if int(partition) < len(w.starts) {
@@ -104,6 +115,13 @@ func (w *writer) open(ctx context.Context, partitions []int32, starts map[connec
 		}
 	}
 	return nil
+}
+
+// noteLateStart tells a table without a commit if the topic has lost its first records.
+func (w *writer) noteLateStart() {
+	if w.lostAt > 0 && w.upserts != nil && w.table.Checkpoint.Sequence == 0 {
+		w.upserts.noteLoss(rules.ReasonGap, w.lostAt)
+	}
 }
 
 // begin returns the offset at which a partition is read.
@@ -135,12 +153,13 @@ func (w *writer) deleted(partition int32, start int64) error {
 		at.read.Next, start-1, partition)
 	switch {
 	case w.table == nil:
-		at.committed = start
+		at.committed, w.lostAt = start, now()
 	case w.task.Config.Text(onDataLoss) != "continue":
 		return &StopError{gap, "set " + onDataLoss + "=continue to accept the loss, or " + startOver}
 	default:
 		w.batch.skipped += start - at.read.Next
 		w.warn(gap)
+		w.upserts.noteLoss(rules.ReasonGap, now())
 	}
 	at.read = rules.Position{Next: start}
 	return nil
@@ -217,6 +236,10 @@ func (w *writer) load(ctx context.Context) error {
 		t.RowsMax = keyedRowsMax
 	}
 	w.table, w.rows = t, newBuffer(w, t, t)
+	if w.upserts != nil {
+		w.upserts.loadCopy()
+	}
+	w.noteLateStart()
 	return nil
 }
 
@@ -327,12 +350,18 @@ func (w *writer) put(ctx context.Context, records []connect.Record) error {
 	}
 	err := w.addRecord(ctx, records, r)
 	if unfit, ok := errors.AsType[unfitError](err); ok {
-		err = w.reject(ctx, r, unfit.error)
+		if err = w.upserts.noteDeadLetter(ctx, r, errors.Is(unfit.error, errUnchanged)); err == nil {
+			err = w.reject(ctx, r, unfit.error)
+		}
 	}
-	if err == nil {
-		at.read = rules.Position{Next: source.Offset + 1, Last: &fingerprint}
+	if err != nil {
+		return err
 	}
-	return err
+	if w.upserts != nil {
+		w.upserts.endRecord(r)
+	}
+	at.read = rules.Position{Next: source.Offset + 1, Last: &fingerprint}
+	return nil
 }
 
 // unfitError blames the record, which goes to the dead-letter table.
@@ -348,12 +377,16 @@ func unfit(err error) error {
 
 // add changes the batch only if it succeeds.
 func (w *writer) add(ctx context.Context, source *connect.Record, r *columns.Row) error {
+	if w.upserts != nil {
+		return w.upserts.add(ctx, source, r)
+	}
 	v, err := w.valueOf(ctx, source, r)
 	if err != nil {
 		return err
 	}
-	if w.upserts != nil {
-		return w.upserts.add(ctx, v, r)
+	if !w.flattened && r.Key != nil && lastHeader(r, connectorHeader) != nil && v.shape != nil {
+		w.flattened = w.task.Config.Text(modeSetting) == auto && v.shape.Kind == format.Struct &&
+			v.shape.Member("after") == nil
 	}
 	row, err := w.project(ctx, v, r)
 	if err == nil {
@@ -380,6 +413,7 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	}
 	t := w.table
 	if t == nil {
+		w.copyStatus(&s)
 		return s, offsets
 	}
 	for partition, at := range t.Checkpoint.Offsets {
@@ -411,6 +445,7 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 			s.DeadLetterLocation = d.File
 		}
 	}
+	w.copyStatus(&s)
 	return s, offsets
 }
 

@@ -157,7 +157,13 @@ func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest
 	if why != "" {
 		door.handler.Set(rest.StartingBecause(why))
 	}
+	tables := &workerhealth.Tables{}
+	if tables.Config, err = a.AdminConfig(); err != nil {
+		return err
+	}
+	defer tables.Close()
 	w, err := worker.Start(ctx, worker.Config{
+		Copies:   tables.Copies,
 		Settings: config, Plugins: Plugins(a), URL: door.url, Client: client, Login: a.Login, Version: ConnectVersion, Commit: shell.Commit, Log: log,
 	})
 	if err != nil {

@@ -110,6 +110,7 @@ var faults = []fault{
 	{"TroupeBackupProblem", "troupe_backup_problem", one, false},
 	{"TroupeRestoreHeldUp", "troupe_restore_problems", one, false},
 	{"TroupeIcebergTableStopped", `troupe_iceberg_state{topic="t",state="stopped"}`, one, false},
+	{"TroupeIcebergTableDiffers", `troupe_iceberg_state{topic="t",state="incomplete"}`, one, false},
 	{"TroupeIcebergTableLags", tableLag, "400+0x130", false},
 	{"TroupeAcksOneRecordsLost", "troupe_acks_one_offsets_lost_total", growing, false},
 	{"TroupeLogDamaged", "troupe_logs_damaged_total", growing, false},

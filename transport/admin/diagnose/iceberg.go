@@ -21,6 +21,10 @@ func icebergFaults(t admin.IcebergTable) (out Reasons) {
 		out.report(condition.TableStopped, StatusFail, "is stopped", next, t.Problem)
 	case t.State == string(protocol.TableRetrying):
 		out.report(condition.TableLags, StatusWarn, "is retrying after a failure", next, t.Problem)
+	case t.State == string(protocol.TableIncomplete) && t.Refreshing:
+		out.report(condition.TableLags, StatusWarn, "is incomplete until its source table has been read", next)
+	case t.State == string(protocol.TableIncomplete):
+		out.report(condition.TableDiffers, StatusFail, "is incomplete", next, t.Problem)
 	case t.State == admin.IcebergUnknown:
 		out.report(condition.TableLags, StatusWarn, "has an unknown state", next, t.Problem)
 	case t.Lagging:
@@ -73,7 +77,7 @@ func (h *Report) noteIceberg(r admin.IcebergReport) {
 		}
 	}
 	if r.HiddenStopped > 0 {
-		f := condition.TableStopped.On("", display.Are(r.HiddenStopped, "table")+" stopped")
+		f := condition.TableStopped.On("", display.Are(r.HiddenStopped, "table")+" stopped or incomplete")
 		h.report(f.WithNext("run the check with DESCRIBE on all topics for the details"))
 	}
 	if len(r.Tables) > 0 && len(h.Findings) == before {

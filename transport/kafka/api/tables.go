@@ -36,7 +36,7 @@ func (c *Call) addTables(req *kmsg.DescribeClusterRequest, out *kmsg.DescribeClu
 			s.Name = config.IcebergTableName(t.Name, t.Config)
 		}
 		if !may(protocol.ACLDescribe) {
-			if !named && s.State == protocol.TableStopped {
+			if !named && (s.State == protocol.TableStopped || s.State == protocol.TableIncomplete && !s.Refreshing) {
 				result.HiddenStopped++ // so that no health check passes for lack of a permission
 			}
 			continue

@@ -155,6 +155,9 @@ func (h *onceHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 func (h *onceHandler) Handle(ctx context.Context, r slog.Record) error {
 	for a := range r.Attrs {
+		if a.Key == connect.ResolvedAttribute {
+			h.seen.Delete(a.Value.String())
+		}
 		if a.Key == connect.StatusAttribute {
 			if _, seen := h.seen.LoadOrStore(r.Message, true); seen {
 				return nil

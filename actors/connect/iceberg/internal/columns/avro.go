@@ -191,7 +191,7 @@ func (r *avroShapes) record(n *avro.SchemaNode) (*Shape, avroRead, error) {
 		if !isNull(f.Type) && (len(f.Type.Branches) != 1 || !isNull(f.Type.Branches[0])) {
 			members = append(members, &Member{
 				Name: f.Name, Doc: f.Doc, Aliases: r.aliases[[2]string{shortName(n.Name), f.Name}], Shape: shape,
-				Get: field(i),
+				Get: field(i), Filled: len(f.Type.Branches) == 0 || !isNull(f.Type.Branches[0]),
 			})
 		}
 	}

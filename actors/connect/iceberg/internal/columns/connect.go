@@ -61,7 +61,7 @@ func (b *budget) connect(s *connect.Schema, stored bool) (*Shape, error) {
 		}
 		members = append(members, &Member{
 			Name: strings.TrimPrefix(f.Name, oneOfName+"."), Doc: f.Schema.Doc, Shape: shape,
-			ID: parquet.FieldID(f.Schema), Get: field(i),
+			ID: parquet.FieldID(f.Schema), Get: field(i), Filled: !f.Schema.Optional || f.Schema.Default != nil,
 		})
 	}
 	switch s.Type {
@@ -169,16 +169,34 @@ func date(v any) (any, error) {
 }
 
 func zoned(text string) (any, error) {
-	t, err := time.Parse(time.RFC3339Nano, text)
+	rest, cycles := withPlainYear(text)
+	t, err := time.Parse(time.RFC3339Nano, rest)
 	if err != nil {
-		t, err = time.Parse("2006-01-02T15:04Z07:00", text) // Java omits zero seconds
+		t, err = time.Parse("2006-01-02T15:04Z07:00", rest) // Java omits zero seconds
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%.100q is not a timestamp", text)
 	} else if t.Nanosecond()%1000 != 0 {
 		return nil, errNanos
 	}
+	t = t.AddDate(400*cycles, 0, 0)
+	if !time.UnixMicro(t.UnixMicro()).Equal(t) {
+		return nil, fmt.Errorf("%.100q is out of range for a timestamp", text)
+	}
 	return t.UnixMicro(), nil
+}
+
+// withPlainYear moves a year with a sign into the range that Go parses, by cycles of 400 years.
+func withPlainYear(text string) (_ string, cycles int) {
+	if text == "" || text[0] != '+' && text[0] != '-' {
+		return text, 0
+	}
+	digits, rest, _ := strings.Cut(text[1:], "-")
+	year, err := strconv.ParseInt(text[:1]+digits, 10, 32)
+	if err != nil {
+		return text, 0
+	}
+	return fmt.Sprint(2000+year%400, "-", rest), int(year/400) - 5
 }
 
 // variableText is for a decimal whose scale differs from row to row, which no column's does.

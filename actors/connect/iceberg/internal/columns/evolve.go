@@ -33,6 +33,10 @@ type Evolution struct {
 	// SchemaChanged and SourcesChanged say what has to be committed.
 	SchemaChanged, SourcesChanged bool
 	Warnings                      []string
+
+	// Exact selects the rules of exact.go. Latest says that the shape is the source's latest, and so gets the names.
+	Exact, Latest bool
+	Replaced      []int // the columns that have lost their names
 }
 
 // Evolve sets the IDs in a struct shape to the columns of e, after adding, renaming and widening columns as necessary.
@@ -54,9 +58,11 @@ func measure(fields []format.Field) (count, depth int) {
 	return count, depth
 }
 
+type matcher func(m *Member, f *format.Field, sources []string) bool
+
 // matchers find a member's column. Each runs for all members before the next. A name goes before a Protobuf field
 // number, because Connect's converters renumber the fields when a database drops a column.
-var matchers = []func(m *Member, f *format.Field, sources []string) bool{
+var matchers = []matcher{
 	func(m *Member, _ *format.Field, sources []string) bool {
 		return strings.HasPrefix(m.Tag, branchPrefix) && slices.Contains(sources, m.Tag)
 	},
@@ -93,7 +99,11 @@ func fieldName(f *format.Field, sources []string) string {
 func (e *Evolution) structure(fields []format.Field, members []*Member) []format.Field {
 	fields = slices.Clone(fields)
 	columns, taken := map[*Member]int{}, make([]bool, len(fields))
-	for _, matches := range matchers {
+	all := matchers
+	if e.Exact {
+		all = e.exactMatchers()
+	}
+	for _, matches := range all {
 		for _, m := range members {
 			_, found := columns[m]
 			for i := 0; i < len(fields) && !found; i++ {
@@ -114,12 +124,15 @@ func (e *Evolution) structure(fields []format.Field, members []*Member) []format
 			continue
 		}
 		for i := range fields {
-			if isRenamed(m, &fields[i], e.Sources[fields[i].ID]) {
+			if !e.Exact && isRenamed(m, &fields[i], e.Sources[fields[i].ID]) {
 				e.Warnings = append(e.Warnings, fmt.Sprintf("the field %.100s has the number or an alias of the "+
 					"column %.100s, whose name another field still has: it gets a new column", m.Name, fields[i].Name))
 			}
 		}
 		fields = e.add(fields, m)
+	}
+	if e.Exact {
+		e.takeNames(fields, members)
 	}
 	return fields
 }

@@ -14,6 +14,15 @@ import (
 // Projection converts a value to a row. An error names the column.
 type Projection func(value any) (*connect.Struct, error)
 
+// ColumnError says that the value of a field does not fit its column.
+type ColumnError struct {
+	Column, Field string
+	Err           error
+}
+
+func (e *ColumnError) Error() string { return e.Column + ": " + e.Err.Error() }
+func (e *ColumnError) Unwrap() error { return e.Err }
+
 // convert takes a value that is not nil.
 type convert func(any) (any, error)
 
@@ -89,6 +98,7 @@ func compileField(m *Member, f format.Field, file *connect.Schema) convert {
 
 func compileStruct(s *Shape, t format.Type, file *connect.Schema) convert {
 	gets, converts := make([]func(any) any, len(t.Fields)), make([]convert, len(t.Fields))
+	names := make([]string, len(t.Fields))
 	inPlace := s.scratch && slices.EqualFunc(s.Members, t.Fields, func(m *Member, f format.Field) bool {
 		return m.ID == f.ID
 	})
@@ -97,7 +107,7 @@ func compileStruct(s *Shape, t format.Type, file *connect.Schema) convert {
 		if at := slices.IndexFunc(s.Members, func(m *Member) bool { return m.ID == f.ID }); at >= 0 {
 			m = s.Members[at]
 		}
-		gets[i], converts[i] = m.Get, compileField(m, f, file.Fields[i].Schema)
+		gets[i], names[i], converts[i] = m.Get, m.Name, compileField(m, f, file.Fields[i].Schema)
 	}
 	return func(v any) (_ any, err error) {
 		row, _ := v.(*connect.Struct)
@@ -108,7 +118,7 @@ func compileStruct(s *Shape, t format.Type, file *connect.Schema) convert {
 		for i, get := range gets {
 			row.Values[i], err = converts[i](get(v))
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", t.Fields[i].Name, err)
+				return nil, &ColumnError{t.Fields[i].Name, names[i], err}
 			}
 		}
 		return row, nil

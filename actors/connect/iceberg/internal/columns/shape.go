@@ -51,6 +51,7 @@ type Member struct {
 	Name, Doc string
 	Aliases   []string // earlier names
 	Tag       string   // identifies the field whatever its name is; may be empty
+	Filled    bool     // it has a default other than null, or is never null
 	Shape     *Shape
 	Get       func(parent any) any // of a struct's field
 	ID        int                  // of its column; Evolve sets it

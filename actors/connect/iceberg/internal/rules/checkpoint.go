@@ -66,6 +66,8 @@ type Checkpoint struct {
 	DeadLetters *DeadLetters `json:"dead-letters,omitempty"`
 	// Delivered has the IDs of the last DeadLetters that a dead-letter table got. Its Offsets are past all its rows.
 	Delivered []string `json:"delivered,omitempty"`
+	// Copy is nil unless the table may be a copy of a database table. It is never modified.
+	Copy *Copy `json:"copy,omitempty"`
 }
 
 // DeadLetters are the files of one commit for the dead-letter table.
@@ -168,6 +170,7 @@ type Batch struct {
 	Skipped     int64
 	Warnings    []string
 	DeadLetters *DeadLetters
+	Copy        *Copy // with the Version that it continues; nil leaves the table's as it is
 }
 
 // ErrFenced means that a commit can never succeed. Its writer must start again at the table's offsets.
@@ -185,6 +188,13 @@ func (c Checkpoint) Admit(b Batch, now int64) (Checkpoint, error) {
 				ErrFenced, partition, span.From, at)
 		}
 		offsets[partition] = span.To
+	}
+	if b.Copy != nil {
+		if b.Copy.Version != c.Copy.Current() {
+			return c, fmt.Errorf("%w: the table's state as a copy has changed", ErrFenced)
+		}
+		c.Copy = b.Copy.Clone()
+		c.Copy.Version++
 	}
 	c.Offsets, c.Time, c.Skipped = offsets, now, c.Skipped+b.Skipped
 	for _, w := range b.Warnings {

@@ -2,7 +2,8 @@ import { Badge, bytes, Card, CopyButton, count, duration, Notice, plural, type S
 
 type Table = Schemas["AdminIcebergTable"];
 
-function State({ state, lagging }: Table) {
+function State({ state, lagging, refreshing }: Table) {
+  if (state === "incomplete") return <Badge tone={refreshing ? "warn" : "bad"}>{state}</Badge>;
   if (state === "stopped") return <Badge tone="bad">{state}</Badge>;
   if (state === "retrying" || state === "unknown") return <Badge tone="warn">{state}</Badge>;
   if (lagging) return <Badge tone="warn">lagging</Badge>;
