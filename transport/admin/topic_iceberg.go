@@ -26,7 +26,7 @@ type IcebergTable struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 	Node      int32  `json:"node" doc:"the leader of partition 0, which writes the table; -1 for none"`
-	State     string `json:"state" doc:"starting, waiting (for a record), running, incomplete, retrying, stopped, unknown"`
+	State     string `json:"state" doc:"starting, waiting, running, incomplete, retrying, stopped or unknown"`
 	Mode      string `json:"mode,omitempty" doc:"append or upsert; absent until the table exists"`
 	Location  string `json:"location,omitempty" doc:"the table's directory"`
 	Metadata  string `json:"metadata_location,omitempty" doc:"its current metadata file"`
