@@ -62,8 +62,8 @@ var icebergTopicKeys = []Key{
 	{Name: "iceberg.snapshot.retention.ms", Type: Long, Default: "21600000", Valid: atLeast(1000), Enforced: true,
 		Doc: "Milliseconds for which earlier snapshots of the table stay readable."},
 	{Name: "iceberg.erasure.lag.ms", Type: Long, Default: "-2", Valid: atLeast(-2), Enforced: true,
-		Doc: "Milliseconds for which a deleted or replaced row may stay in any file of the table; -1 is no limit, and " +
-			"-2 is 7 days or a shorter max.compaction.lag.ms, but at least twice the snapshot retention."},
+		Doc: "Milliseconds for which a deleted or replaced row may stay in any file of the table; -1 is no limit, " +
+			"and -2 is 7 days or a shorter max.compaction.lag.ms, but at least twice the snapshot retention."},
 	{Name: "iceberg.target.file.bytes", Type: Int, Default: "33554432", Valid: between(65536, 1024*mib), Enforced: true,
 		Doc: "Target size of the table's data files, in bytes."},
 	{Name: "iceberg.on.data.loss", Type: String, Default: "stop", Valid: oneOf("stop", "continue"), Enforced: true,

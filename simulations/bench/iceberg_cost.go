@@ -125,7 +125,8 @@ func (r *run) awaitSummary(b *process.Broker, topic, name string, want int64) er
 // objects returns the sizes of the files in a directory of a table, by path.
 func (t hadoopTable) objects(directory string) (map[string]int64, error) {
 	sizes := map[string]int64{}
-	return sizes, filepath.WalkDir(filepath.Join(string(t), directory), func(path string, d fs.DirEntry, err error) error {
+	directory = filepath.Join(string(t), directory)
+	return sizes, filepath.WalkDir(directory, func(path string, d fs.DirEntry, err error) error {
 		var info fs.FileInfo
 		if err == nil && !d.IsDir() {
 			if info, err = d.Info(); err == nil {
@@ -160,7 +161,8 @@ func (r *run) icebergObjectsRow() error {
 	const topic, updates, history = "users", 1000, 30 * 24 * time.Hour
 	return r.withWarehouse(func(b *process.Broker, admin *client) error {
 		source, err := newOrders(topic)
-		if err = errors.Join(err, admin.readyWith(topic, 1, map[string]string{"cleanup.policy": "compact"})); err != nil {
+		err = errors.Join(err, admin.readyWith(topic, 1, map[string]string{"cleanup.policy": "compact"}))
+		if err != nil {
 			return err
 		}
 		keys, start := max(updates, int(r.icebergMB)*1000), time.Now().Add(-history)

@@ -184,7 +184,9 @@ func (w *writer) maintain(ctx context.Context) {
 	idle := now()-w.table.Checkpoint.Time > idleAfter*intervalOf(w.task.Config)
 	// The flush has delivered the dead letters of this version, so no others below its floor can follow.
 	floor := w.table.Floor()
-	failures := []error{w.table.Compact(ctx, idle), w.erase(ctx), w.table.Expire(ctx), w.table.Sweep(ctx, rules.Floor{})}
+	failures := []error{
+		w.table.Compact(ctx, idle), w.erase(ctx), w.table.Expire(ctx), w.table.Sweep(ctx, rules.Floor{}),
+	}
 	if d := w.dead.table; d != nil {
 		failures = append(failures, d.Compact(ctx, idle), d.Expire(ctx), d.Sweep(ctx, floor))
 	}

@@ -22,17 +22,20 @@ const (
 	memoryDivisor = 8
 	// changeCost is the bytes of an entry in the maps of upserts.
 	changeCost = 128
+	// bindingCost is the bytes of the decoders and conversions for one column.
+	bindingCost = 2560
 )
 
-// memory is the budget of a lake's tables, in bytes. Half is for batches and rewrites, and a quarter for caches. The
-// rest is for the batches that a sink may keep whatever the others hold, without which its files would be tiny.
+// memory is the budget of a lake's tables, in bytes. Half is for batches and rewrites, a quarter for the caches of
+// upserts, and an eighth for bindings. A sink may keep batches of an eighth whatever the others hold, without which its
+// files would be tiny.
 type memory struct {
 	total int64
 	// The limits of single things follow from the setting or the memory limit. Without both they are no obstacle.
 	fileMax, recordMax, batchMax int64
 
-	batches, caches atomic.Int64
-	maintenance     *table.Maintenance
+	batches, caches, bindings atomic.Int64
+	maintenance               *table.Maintenance
 }
 
 // newMemory takes memorySetting and the memory limit of the process. Either may be 0.
@@ -69,7 +72,7 @@ func (l *Lake) Memory() Memory {
 func (s *TableSink) Held() int64 { return s.held }
 
 // charge is what a writer has added to the counters of its lake's memory.
-type charge struct{ batch, caches int64 }
+type charge struct{ batch, caches, bindings int64 }
 
 // targetSize is targetSetting, as far as such a file fits in memory.
 func (w *writer) targetSize() int64 {
@@ -140,6 +143,26 @@ func (s *TableSink) release(w *writer) {
 	w.discard()
 	s.chargeBatch(w, 0)
 	w.chargeCaches(0)
+	w.chargeBinding(0)
+}
+
+// chargeBinding returns the bytes of the bindings of all tables.
+func (w *writer) chargeBinding(bytes int64) int64 {
+	more := bytes - w.charged.bindings
+	w.charged.bindings = bytes
+	return w.lake.memory.bindings.Add(more)
+}
+
+// trimBinding follows a flush. If the budget has no room for the writer's decoders and conversions, its next record
+// builds them again, as it does after a restart.
+func (w *writer) trimBinding() {
+	if w.binding == nil || w.hasBatch() {
+		return
+	}
+	if w.chargeBinding(bindingCost*int64(w.binding.layout.Columns)) > w.lake.memory.total/8 {
+		w.values, w.binding, w.rows.layout = newValues(w), nil, nil
+		w.chargeBinding(0)
+	}
 }
 
 // relieve shrinks the sink's largest batches until all are within the budget.

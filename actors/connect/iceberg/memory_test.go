@@ -104,3 +104,22 @@ func TestAWriterForgetsEarlierSnapshotsBetweenCalls(t *testing.T) {
 		t.Errorf("the writer holds %d of %d snapshots", held, stored)
 	}
 }
+
+func TestATableContinuesWithoutRoomForItsBinding(t *testing.T) {
+	w := newWorld(t, 1, "iceberg.mode=upsert")
+	w.lake.memory.bindings.Add(w.lake.memory.total)
+	encode := w.avro(`{"name":"n","type":"int"}`)
+	d, err := w.start()
+	w.check(err)
+	for _, step := range []struct {
+		key   string
+		value []byte
+	}{{"a", encode(`{"n":1}`)}, {"b", encode(`{"n":2}`)}, {"a", nil}, {"b", encode(`{"n":3}`)}} {
+		w.produce(0, step.key, step.value)
+		w.check(d.sync())
+		if d.writers[topic].binding != nil {
+			t.Fatal("the writer has kept its binding")
+		}
+	}
+	w.expect("3")
+}

@@ -119,8 +119,8 @@ var tableSettings = connect.Settings{
 	{Name: "iceberg.snapshot.retention.ms", Type: connect.Long, Default: defaultRetention, Valid: connect.AtLeast(1000),
 		Group: "Table", Doc: "Milliseconds for which earlier snapshots stay readable."},
 	{Name: erasureLag, Type: connect.Long, Default: "-2", Valid: connect.AtLeast(-2), Group: "Table",
-		Doc: "Milliseconds for which a deleted or replaced row may stay in any file of the table; -1 is no limit, and " +
-			"-2 is 7 days or a shorter max.compaction.lag.ms, but at least twice the snapshot retention."},
+		Doc: "Milliseconds for which a deleted or replaced row may stay in any file of the table; -1 is no limit, " +
+			"and -2 is 7 days or a shorter max.compaction.lag.ms, but at least twice the snapshot retention."},
 	{Name: "iceberg.target.file.bytes", Type: connect.Int, Default: "33554432", Valid: connect.AtLeast(65536),
 		Group: "Table", Doc: "Target size of data files."},
 	{Name: onDataLoss, Type: connect.Text, Default: "stop", Valid: connect.OneOf("stop", "continue"), Group: "Table",

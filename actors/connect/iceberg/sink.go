@@ -170,6 +170,7 @@ func (s *TableSink) Flush(ctx context.Context) (map[connect.Partition]int64, err
 	for _, w := range s.writers {
 		w.maintain(ctx)
 		w.upserts.trimCaches()
+		w.trimBinding()
 		s.settle(w)
 	}
 	return offsets, nil

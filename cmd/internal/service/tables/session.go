@@ -22,8 +22,8 @@ const (
 	fetchesMax = 4
 	// staleRounds is for how many rounds an end may be older than the last fetch.
 	staleRounds = 2
-	// A batch of records is large beyond largeBatch bytes, decompressed. One table at a time has such a batch in memory,
-	// and the others wait for largeWait before they end their round.
+	// A batch of records is large beyond largeBatch bytes, decompressed. One table at a time has such a batch in
+	// memory, and the others wait for largeWait before they end their round.
 	largeBatch = 4 << 20
 	largeWait  = 5 * time.Second
 	// electionWait is for how long a partition may be unreadable before the status says so.

@@ -112,7 +112,7 @@ func ParseMetadata(b []byte) (*Metadata, error) {
 	if err := m.checkCounters(); err != nil {
 		return nil, err
 	}
-	for _, large := range []string{"snapshots", "snapshot-log", "metadata-log", "schemas"} {
+	for _, large := range []string{"snapshots", "snapshot-log", "metadata-log", "schemas", "properties"} {
 		delete(m.others, large)
 	}
 	return m, nil

@@ -13,8 +13,8 @@ import (
 )
 
 // A deleted row leaves the store in three steps: its data file is rewritten, the snapshots with that file expire, and
-// the file is deleted as an orphan. The names of files have the times that the first step needs, so a restart or another
-// writer delays nothing.
+// the file is deleted as an orphan. The names of files have the times that the first step needs, so a restart or
+// another writer delays nothing.
 
 // Values of the setting besides milliseconds.
 const (
