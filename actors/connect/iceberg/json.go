@@ -175,7 +175,7 @@ func (w *writer) validValue(ctx context.Context, r *columns.Row) (value, error) 
 		}
 	}
 	isNested := doc.Kind() == jsondoc.Object || doc.Kind() == jsondoc.Array
-	if text.schema == nil && !isNested || text.schema != nil && text.schema.refuses(text.payload) {
+	if text.schema == nil && !isNested || text.schema != nil && text.schema.violation(text.payload) != nil {
 		return value{}, errNotValid
 	}
 	return w.columnsValue(ctx, r, text, doc)

@@ -75,8 +75,10 @@ func (s *jsonSchema) decode(payload []byte) (*columns.Shape, any, error) {
 		return s.shape, d.Value, nil
 	}
 	d, rest, err := s.reader.Split(payload)
-	if err != nil || d.Value == nil || s.refuses(payload) {
+	if err != nil || d.Value == nil {
 		return nil, nil, cause
+	} else if invalid := s.violation(payload); invalid != nil {
+		return nil, nil, fmt.Errorf("the value does not fit its columns, and is not valid for its schema: %w", invalid)
 	}
 	var overflow strings.Builder
 	if _, isObject := rest.(map[string]any); isObject {
@@ -92,13 +94,15 @@ func (s *jsonSchema) decode(payload []byte) (*columns.Shape, any, error) {
 	return s.shape, d.Value, &columns.Partial{Overflow: strings.TrimSpace(overflow.String()), Cause: cause}
 }
 
-// refuses reports whether a JSON text is known to be invalid. One that is beyond the validator is not.
-func (s *jsonSchema) refuses(payload []byte) bool {
-	if _, err := s.registered.ToJSON(payload); err == nil { // unlike Validate, it accepts what it cannot decide
-		return false
+// violation returns why a JSON text is invalid. It returns nil for one that is beyond the validator.
+func (s *jsonSchema) violation(payload []byte) error {
+	_, invalid := s.registered.ToJSON(payload) // unlike Validate, it accepts what it cannot decide
+	if invalid == nil {
+		return nil
+	} else if _, err := schema.DecodeJSON(payload); err != nil {
+		return nil
 	}
-	_, err := schema.DecodeJSON(payload)
-	return err == nil
+	return invalid
 }
 
 // jsonSchemaOf returns nil for a schema of another type.

@@ -21,6 +21,9 @@ const (
 	fullKey       = "troupe.seen.max.columns" // the value of that setting when it left out a column
 )
 
+// hint begins a warning that is only advice. The cluster's health leaves those out.
+const hint = "hint: "
+
 // notePlainJSON is told of the values that the format auto keeps as bytes.
 func (w *writer) notePlainJSON(ctx context.Context, b []byte) error {
 	if len(b) == 0 || b[0] != '{' && b[0] != '[' || w.table.Properties[plainJSONKey] != "" {
@@ -58,7 +61,7 @@ func (w *writer) formatWarnings() (lines []string) {
 			startOver)
 	}
 	add(wanted == auto && p[formatKey] != bySchema && p[plainJSONKey] != "",
-		"the values are JSON, and are kept as bytes: set %s=json for a column for each field", formatSetting)
+		hint+"the values are JSON, and are kept as bytes: set %s=json for a column for each field", formatSetting)
 	add(p[mongoKey] != "" && p[modeKey] == appendMode && c.Text(modeSetting) == auto,
 		"MongoDB's change events are appended, so deleted documents stay: for a row for each document, set %s=json "+
 			"and another %s; or set %s=append", formatSetting, tableName, modeSetting)
@@ -67,9 +70,9 @@ func (w *writer) formatWarnings() (lines []string) {
 	add(p[fullKey] == strconv.FormatInt(c.Int(columnsMaxSetting), 10),
 		"the table has reached its limit of columns or schema versions, so further fields are in %s: raise %s",
 		columns.Overflow, columnsMaxSetting)
-	add(p[misfitKey] != "", "some values, first of the field %q, do not fit their columns and are in %s",
+	add(p[misfitKey] != "", hint+"some values, first of the field %q, do not fit their columns and are in %s",
 		p[misfitKey], columns.Overflow)
 	add(p[misfitKeysKey] != "" && keyFormatOf(c) != asBytes,
-		"some keys do not fit %s, and are complete only in %s", columns.DecodedKey, columns.Key)
+		hint+"some keys do not fit %s, and are complete only in %s", columns.DecodedKey, columns.Key)
 	return lines
 }

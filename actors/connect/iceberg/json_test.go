@@ -219,7 +219,7 @@ func TestValidJSONIsARowInTheFormatAuto(t *testing.T) {
 		"null null 6 null", "null null null new")
 	w.expectColumn(columns.Overflow, "null", `{"source":"web"}`, "null", `{"payload":1}`, `{"id":5,"id":6}`,
 		`{"id":1e30}`)
-	w.expectDead("6 property id", "7 ")
+	w.expectDead("not valid for its schema: field id", "7 ")
 }
 
 func TestPlainJSONAmongAvroIsARow(t *testing.T) {

@@ -45,8 +45,9 @@ func icebergRemarks(t admin.IcebergTable) (out Reasons) {
 			"has skipped "+display.Count(int(t.Skipped), "offset")+" that the topic had deleted",
 			"keep iceberg.retention.wait.ms longer than any outage of the table")
 	}
-	if len(t.Warnings) > 0 {
-		out.report(condition.TableIncomplete, StatusWarn, "has warnings", "", slices.Clone(t.Warnings)...)
+	isHint := func(warning string) bool { return strings.HasPrefix(warning, "hint: ") } // the table lacks nothing
+	if warnings := slices.DeleteFunc(slices.Clone(t.Warnings), isHint); len(warnings) > 0 {
+		out.report(condition.TableIncomplete, StatusWarn, "has warnings", "", warnings...)
 	}
 	return out
 }
