@@ -244,7 +244,7 @@ func TestADateTimeOfAJSONSchemaCanPartition(t *testing.T) {
 }
 
 func TestUnknownProtobufFieldsAreInTheOverflow(t *testing.T) {
-	w := newWorld(t, 1)
+	w := newWorld(t, 1, formatSetting+"=schema")
 	w.register(schema.Protobuf, `syntax = "proto3"; message M { repeated I in = 1; message I { int32 a = 1; } }`)
 	newer := w.register(schema.Protobuf, `syntax = "proto3";
 		message M { repeated I in = 1; int64 n = 2; message I { int32 a = 1; string s = 2; } }`)

@@ -20,18 +20,20 @@ func TestPlainJSONHasTypedColumnsAndAnOverflow(t *testing.T) {
 	})
 	events, at := tableIn(warehouse, "kafka", "events"), time.Date(2024, 3, 1, 10, 0, 0, 0, time.UTC)
 	const overflow, mixed = "_kafka_overflow", `{"id":18446744073709551616,"items":[null,{"n":"many"}],"price":1e400}`
-	var want []row
+	var want []row // each has items, because PyIceberg reads a null list of structs as an empty one
 	for _, c := range []struct {
 		value   string
 		columns row
 	}{
 		{`{"id":1,"price":1,"at":"2024-03-01T10:00:00Z","items":[{"n":2}],"due":"2024-03-02"}`,
 			row{"id": 1, "price": 1, "at": at, "items": []any{row{"n": 2}}, "due": "2024-03-02"}},
-		{`{"id":2,"price":1.5,"ID":true,"stock":{"10001":3}}`,
-			row{"id": 2, "price": 1.5, "ID_2": true, "stock": row{"10001": 3}}},
+		{`{"id":2,"price":1.5,"ID":true,"stock":{"10001":3},"items":[]}`,
+			row{"id": 2, "price": 1.5, "ID_2": true, "stock": row{"10001": 3}, "items": []any{}}},
 		{`{"id":18446744073709551616,"items":[{"n":1},{"n":"many"}],"price":1e400}`,
 			row{"items": []any{row{"n": 1}, row{}}, overflow: mixed}},
-		{`{"note":"\ud83d"}`, row{"note": "\ufffd", overflow: `{"_kafka_original":"{\"note\":\"\\ud83d\"}"}`}},
+		{`{"note":"\ud83d","items":[]}`, row{
+			"note": "\ufffd", "items": []any{}, overflow: `{"_kafka_original":"{\"note\":\"\\ud83d\",\"items\":[]}"}`,
+		}},
 	} {
 		record := &kgo.Record{Topic: tp.name, Key: []byte(`{"shop":7}`), Value: []byte(c.value), Timestamp: at}
 		tp.produce([]*kgo.Record{record})

@@ -163,7 +163,11 @@ func (r *reader) object(n *node, v jsondoc.Value) *connect.Struct {
 		part := n.parts[at]
 		repeats = repeats || part.object == id
 		part.object, r.key, next = id, part.key, at+1
-		row.Values[at] = r.member(part, key, member)
+		if part.Kind == format.String && member.Kind() == jsondoc.String { // the commonest case needs no overflow
+			row.Values[at] = member.Text()
+		} else {
+			row.Values[at] = r.member(part, key, member)
+		}
 	}
 	r.enclose(start, '{', '}')
 	if repeats {

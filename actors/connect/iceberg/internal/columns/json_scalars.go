@@ -102,13 +102,13 @@ func numberCell(to format.Type, text string) (cell any, exact bool) {
 // doubleCell takes a number that the nearest double gives back in its shortest form. It also takes one such as
 // 0.10000000000000001, which is a double that was printed with more digits, but that is not exact.
 func doubleCell(text string) (cell any, exact bool) {
-	const safeDigits = 15 // that every double of normal size gives back
+	if f, ok := shortDecimal(text); ok {
+		return f, true
+	}
 	f, err := strconv.ParseFloat(text, 64)
 	switch {
 	case err != nil || math.Abs(f) >= integerMax && isInteger(text):
 		return nil, false
-	case len(text) <= safeDigits && !strings.ContainsAny(text, "eE"):
-		return f, true
 	case sameNumber(text, strconv.FormatFloat(f, 'e', -1, 64)):
 		return f, true
 	}
@@ -117,6 +117,30 @@ func doubleCell(text string) (cell any, exact bool) {
 		return f, false
 	}
 	return nil, false
+}
+
+// shortDecimal parses a number without an exponent and with at most 15 digits, which every double gives back. Its
+// digits and its power of 10 are exact as doubles, so their quotient is the nearest double.
+func shortDecimal(text string) (_ float64, ok bool) {
+	const digitsMax = 15
+	if len(text) > digitsMax {
+		return 0, false
+	}
+	var digits int64
+	sign, places := 1.0, 0
+	for i := range len(text) {
+		switch c := text[i]; c {
+		case '-':
+			sign = -1
+		case '.':
+			places = len(text) - 1 - i
+		case 'e', 'E':
+			return 0, false
+		default:
+			digits = 10*digits + int64(c-'0')
+		}
+	}
+	return sign * float64(digits) / math.Pow10(places), true
 }
 
 // isInteger reports whether a number is written without a fraction and an exponent.

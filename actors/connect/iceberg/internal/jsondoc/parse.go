@@ -5,9 +5,11 @@
 package jsondoc
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -167,9 +169,7 @@ func (d *Document) scalar(at int) (end int, ok bool) {
 func (d *Document) stringEnd(at int) (end int, escaped, ok bool) {
 	s := d.text
 	for {
-		for at < len(s) && s[at] != '"' && s[at] != '\\' && s[at] >= ' ' {
-			at++
-		}
+		at = skipPlain(s, at)
 		if c := byteAt(s, at); c == '"' {
 			return at + 1, escaped, true
 		} else if c != '\\' {
@@ -183,6 +183,22 @@ func (d *Document) stringEnd(at int) (end int, escaped, ok bool) {
 		}
 		at, escaped = at+size, true
 	}
+}
+
+// skipPlain returns the position of the next quote, backslash or control character. It tests eight bytes at a time:
+// subtracting n from each byte sets the high bit of the first one that is below n.
+func skipPlain(s string, at int) int {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	for ; at+8 <= len(s); at += 8 {
+		w := binary.LittleEndian.Uint64([]byte(s[at : at+8]))
+		if found := ((w ^ '"'*ones - ones) | (w ^ '\\'*ones - ones) | (w - ' '*ones)) &^ w & highs; found != 0 {
+			return at + bits.TrailingZeros64(found)/8
+		}
+	}
+	for at < len(s) && s[at] != '"' && s[at] != '\\' && s[at] >= ' ' {
+		at++
+	}
+	return at
 }
 
 // unescape decodes the escape at the start of s, or a surrogate pair. The size is 0 if it is invalid.

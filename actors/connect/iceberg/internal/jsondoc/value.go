@@ -48,10 +48,14 @@ func (v Value) Text() string {
 		return ""
 	}
 	t := &v.d.tokens[v.at]
-	rest := v.d.text[t.start+1 : t.end-1]
-	if !t.escaped {
-		return rest
+	content := v.d.text[t.start+1 : t.end-1]
+	if t.escaped {
+		return unescapeAll(content)
 	}
+	return content
+}
+
+func unescapeAll(rest string) string {
 	var text strings.Builder
 	text.Grow(len(rest))
 	for at := strings.IndexByte(rest, '\\'); at >= 0; at = strings.IndexByte(rest, '\\') {
