@@ -25,6 +25,9 @@ func (r *Run) DeleteOfNothing(t *Table) []connect.Record {
 	return r.deleted(nil, t, key, before)
 }
 
+// KeyName returns the name of the schema of a topic's keys.
+func (r *Run) KeyName(topic string) string { return r.schemaName(topic) + ".Key" }
+
 // Holds returns the topic of the row that follows those that Add has returned.
 func (m *Marker) Holds() string {
 	if m.held == nil {

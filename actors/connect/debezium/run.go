@@ -143,7 +143,11 @@ func (r *Run) Source(schema *connect.Schema, database string) *connect.Struct {
 // Origin is the source of one event, made of what Source has.
 func (r *Run) Origin(constants *connect.Struct, as string) *connect.Struct {
 	v := slices.Clone(constants.Values)
-	v[sourceMillis], v[sourceMicros], v[sourceNanos], v[sourceSnapshot] = r.changed[0], r.changed[1], r.changed[2], as
+	at := r.changed
+	if as == FromSignal || at[0] == nil { // no change may have been read yet
+		at = r.clock()
+	}
+	v[sourceMillis], v[sourceMicros], v[sourceNanos], v[sourceSnapshot] = at[0], at[1], at[2], as
 	r.log.Place(v, as)
 	return &connect.Struct{Schema: constants.Schema, Values: v}
 }

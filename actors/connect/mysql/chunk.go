@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	wire "github.com/go-mysql-org/go-mysql/mysql"
 
@@ -76,12 +75,8 @@ func (s *source) fillChunk(ctx context.Context, c *heldChunk, t *table) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, s.db.close)()
-	defer func(stream from, happened int64) { // a large transaction may be in progress
-		s.from = stream
-		s.run.At(time.UnixMilli(happened))
-	}(s.from, s.run.Happened())
+	defer func(stream from) { s.from = stream }(s.from) // a large transaction may be in progress
 	s.from = from{}
-	s.run.At(time.Now())
 	size, cells := 0, make([]debezium.Cell, len(t.columns))
 	var last []string
 	var unfit error

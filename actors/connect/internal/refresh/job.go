@@ -138,9 +138,12 @@ func (t *Tracker) Done(out []connect.Record, job *Job, c Chunk) []connect.Record
 		return out
 	case c.Shape == nil || !tb.captured:
 		tb.blockedUntil = time.Now().Add(blockedPause)
-		if tb.announce && c.Shape == nil {
+		if tb.announce && c.Shape == nil && tb.shape == nil {
+			out = append(out, t.tombstone(tb)...)
+		} else if tb.announce && c.Shape == nil {
 			out = t.void(out, tb.shape)
 		}
+		t.dirty = t.dirty || tb.announce
 		tb.announce = false
 		return out
 	case job.Probe:

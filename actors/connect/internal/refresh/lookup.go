@@ -50,6 +50,7 @@ func (t *Tracker) Look(ctx context.Context) {
 		}
 		tb.announce = tb.announce || tb.copy == nil && t.Tables[topic].Phase == copymark.Stale
 		tb.copy = &c
+		t.noteKey(tb)
 		t.follow(topic, tb)
 	}
 }

@@ -46,6 +46,8 @@ type table struct {
 	copy     *connect.Copy   // nil without one
 	shape    *debezium.Table // the last one, for a void record; nil if none is known
 	asked    bool            // Undescribed has returned it
+	key      string          // see keys.go
+	keyFrom  *debezium.Table
 	// announce says that the copy must get an event that is newer than the table's phase and columns.
 	announce bool
 	pacing
@@ -59,6 +61,7 @@ func New(task connect.SourceTask, run *debezium.Run) *Tracker {
 		t.saved, _ = task.Offset(run.Partition)[offsetField].(string)
 	}
 	t.Rollback()
+	t.loadKeys()
 	run.Diverged, run.CopyOf = t.diverged, t.copyOf
 	return t
 }
@@ -66,6 +69,7 @@ func New(task connect.SourceTask, run *debezium.Run) *Tracker {
 // Save adds the state to the offset of the last record of a poll.
 func (t *Tracker) Save(offset connect.Position) {
 	if t.dirty {
+		t.Keys = t.storedKeys()
 		t.saved, t.dirty = t.encode(), false
 	}
 	if t.saved != "" {
@@ -137,6 +141,7 @@ func (t *Tracker) Capture(ctx context.Context, names []Name) {
 func (t *Tracker) Described(name Name, shape *debezium.Table) {
 	if tb := t.tables[t.topicOf(name)]; tb != nil {
 		tb.shape = shape
+		t.noteKey(tb)
 	}
 }
 

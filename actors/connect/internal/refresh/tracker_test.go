@@ -55,7 +55,6 @@ func (p *pipeline) restart() {
 		return map[string]connect.Copy{topics[0]: {Exists: true, Refresh: p.request}}, nil
 	}
 	run, _ := debezium.NewRun(task, debezium.Log{Place: func([]any, string) {}})
-	run.At(time.Now())
 	columns := []debezium.Column{{Codec: debezium.Int64, Name: "id"}, {Codec: debezium.Int64, Name: "v"}}
 	p.shape = run.Table(orders.Schema, orders.Table, columns, []string{"id"},
 		run.Source(debezium.SourceSchema("test", nil), "db"))
@@ -81,10 +80,14 @@ func (p *pipeline) send(records []connect.Record) {
 		if last := r.Headers[len(r.Headers)-1]; last.Key == copymark.Header {
 			m = copymark.Parse(last.Value.Value.(string))
 		}
-		if event, ok := r.Value.Value.(*connect.Struct); ok && event.Get("after") != nil {
+		event, ok := r.Value.Value.(*connect.Struct)
+		if ok && event.Get("after") != nil {
 			p.copied[idOf(r)] = [2]int64{event.Get("after").(*connect.Struct).Get("v").(int64), m.Epoch}
 		} else {
 			delete(p.copied, idOf(r)) // also for a void record, as other consumers do
+		}
+		if ok && event.Get("source").(*connect.Struct).Get("ts_ms") == nil {
+			panic("an event has no time, which Avro refuses")
 		}
 		p.opened = max(p.opened, m.Generation)
 		if m.Phase == copymark.Ended && m.Generation > p.swept {
@@ -221,6 +224,23 @@ func TestARequestIsServedOnce(t *testing.T) {
 		p.settle()
 		if err := p.difference(); err != nil || p.swept < p.request || p.reads != 1 {
 			t.Errorf("generation %d for %d, after %d reads: %v", p.swept, p.request, p.reads, err)
+		}
+	})
+}
+
+func TestTheCopyHearsOfATableThatWasDroppedWhileTheTaskWasStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(connect.Config{})
+		p.change(1, 1)
+		p.Tracker = New(p.task, p.run)
+		p.Capture(t.Context(), nil)
+		out := p.Done(nil, p.Next(), Chunk{})
+		want := p.run.DeleteOfNothing(p.shape)[1]
+		if len(out) != 1 || out[0].Value.Value != nil || out[0].Key.Schema.Name != want.Key.Schema.Name {
+			t.Fatalf("records: %v", out)
+		}
+		if p.send(out); p.opened <= p.swept || len(p.copied) != 1 || p.Next() != nil {
+			t.Errorf("generation %d of %d, rows %v", p.swept, p.opened, p.copied)
 		}
 	})
 }
