@@ -92,6 +92,9 @@ func featureLevel(name string) int16 {
 // levelJSONTables brings typed columns for JSON and for keys in Iceberg tables.
 const levelJSONTables int16 = 5
 
+// levelTableCopies brings the settings of Iceberg tables that are copies of database tables.
+const levelTableCopies int16 = 5
+
 // addedSettings lists the dynamic settings that each level added. An earlier release would ignore them, refuse later
 // changes to the resource, or fail to start. A test fails for a new dynamic setting that is missing here.
 var addedSettings = []struct {
@@ -140,6 +143,7 @@ var addedSettings = []struct {
 	{image.LevelIceberg, protocol.ResourceBroker, []string{"log.iceberg.commit.interval.ms"}},
 	{image.LevelActiveStore, protocol.ResourceTopic, []string{"iceberg.claim.from"}},
 	{levelJSONTables, protocol.ResourceTopic, []string{"iceberg.key.format", "iceberg.json.max.columns"}},
+	{levelTableCopies, protocol.ResourceTopic, []string{"iceberg.dropped.columns", "iceberg.accept.incomplete"}},
 	{image.LevelTableHolds, protocol.ResourceTopic, []string{config.IcebergRetentionWait}},
 	{image.LevelPartialBackups, protocol.ResourceBroker, []string{config.BackupExclude, config.BackupDamage}},
 	{image.LevelDemotion, protocol.ResourceBroker, []string{

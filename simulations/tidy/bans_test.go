@@ -25,6 +25,7 @@ var pure = []string{
 	"group/classic", "group/consumer", "group/delivery", "group/offsets", "group/assignor", "group/share", "group/tasks", "group/txn", "group/whole",
 	"cmd/internal/container", "cmd/internal/demo/verifier",
 	"actors/connect/iceberg/internal/format", "actors/connect/iceberg/internal/rules",
+	"actors/connect/internal/copymark",
 	"partition/status", "simulations/model",
 	"cluster/condition", "cluster/internal/demotion",
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func decodeJSON(text string) (v any, err error) {
@@ -221,7 +222,7 @@ func TestARowAndItsOverflowRebuildTheDocument(t *testing.T) {
 func FuzzJSON(f *testing.F) {
 	f.Add(`{"a":1,"b":[{"c":"2024-01-01T00:00:00Z"}],"m":{"1":true}}`, `{"a":1.5e3,"b":[{"c":"x"},2],"m":{"2":null}}`)
 	f.Add(`[1]`, `{"value":["\ud800"],"value":{}}`)
-	f.Fuzz(func(t *testing.T, first, second string) {
+	fuzztest.Usual.Plus(256<<20).Run(f, func(t *testing.T, first, second string) {
 		w := newWorld(t, 1, jsonFormat)
 		texts := []string{first, second}
 		for _, text := range texts {

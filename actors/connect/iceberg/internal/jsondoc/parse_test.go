@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func generic(v Value) any {
@@ -41,7 +43,7 @@ func FuzzParse(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		const depthMax = 10_000 // of encoding/json
 		b = b[:min(len(b), depthMax)]
 		var d Document
