@@ -31,6 +31,8 @@ const (
 	encodersMax       = 4
 	// sizeEvery is after how many bytes of rows an encoder is asked for its size.
 	sizeEvery = 64 << 10
+	// pageSize is that of Parquet's pages, for each of which an encoder keeps copies of the least and greatest value.
+	pageSize = 256 << 10
 )
 
 // buffer turns the rows of a batch into files.
@@ -62,6 +64,7 @@ type file struct {
 	out       *table.Output
 	bytes     int64 // in memory
 	unsized   int64 // bytes of rows since out was asked
+	bounds    int64 // bytes of those copies, which matter for large values
 
 	keys    []rowKey // of each row, in upsert mode
 	deleted []int64  // positions that later records of the batch have replaced
@@ -111,6 +114,7 @@ func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err
 		}
 	}
 	f.rows = append(f.rows, row)
+	f.bounds += 3 * size * min(size, pageSize) / pageSize
 	if f.out != nil {
 		f.unsized += size + 64
 		return f, b.encode(f)
@@ -144,7 +148,7 @@ func (b *buffer) encode(f *file) (err error) {
 	f.rows = f.rows[:0]
 	if f.unsized >= sizeEvery {
 		size := f.out.Size()
-		b.resize(f, size+min(encoderCost, 2*size)+encoderColumnCost*int64(b.layout.Columns))
+		b.resize(f, size+f.bounds+min(encoderCost, 2*size)+encoderColumnCost*int64(b.layout.Columns))
 		f.unsized = 0
 		if size >= b.target && !slices.Contains(b.full, f) {
 			b.full = append(b.full, f)
@@ -154,6 +158,8 @@ func (b *buffer) encode(f *file) (err error) {
 }
 
 func (b *buffer) finish(f *file) (err error) {
+	b.lake.memory.finishing <- struct{}{}
+	defer func() { <-b.lake.memory.finishing }()
 	if err = b.encode(f); err == nil {
 		f.NewFile, err = f.out.Finish(b.table, b.governor)
 	}

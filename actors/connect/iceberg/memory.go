@@ -22,6 +22,8 @@ const (
 	memoryDivisor = 8
 	// changeCost is the bytes of an entry in the maps of upserts.
 	changeCost = 128
+	// finishingMax bounds the files that are completed at once. That takes an encoder and a copy, and no I/O.
+	finishingMax = 2
 	// bindingCost is the bytes of the decoders and conversions for one column.
 	bindingCost = 2560
 )
@@ -36,6 +38,7 @@ type memory struct {
 
 	batches, caches, bindings atomic.Int64
 	maintenance               *table.Maintenance
+	finishing                 chan struct{} // has an element for each file that is being completed
 }
 
 // newMemory takes memorySetting and the memory limit of the process. Either may be 0.
@@ -50,7 +53,7 @@ func newMemory(setting, limit int64) *memory {
 	}
 	return &memory{
 		total: total, fileMax: ceiling / 2, recordMax: ceiling / 4, batchMax: min(ceiling, record.DecompressedMax),
-		maintenance: table.NewMaintenance(total / 4),
+		maintenance: table.NewMaintenance(total / 4), finishing: make(chan struct{}, finishingMax),
 	}
 }
 
