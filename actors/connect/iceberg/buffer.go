@@ -27,7 +27,7 @@ const (
 	// At most encodersMax partitions have one.
 	encodeMin         = 2 << 20
 	encoderCost       = 6 << 20
-	encoderColumnCost = 4 << 10
+	encoderColumnCost = 16 << 10
 	encodersMax       = 4
 	// sizeEvery is after how many bytes of rows an encoder is asked for its size.
 	sizeEvery = 64 << 10
@@ -120,10 +120,15 @@ func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err
 		return f, b.encode(f)
 	}
 	b.resize(f, f.bytes+footprint)
-	if f.bytes >= min(encodeMin, b.target) && b.encoders < encodersMax {
+	if f.bytes >= min(encodeMin+b.columnsCost(), b.target) && b.encoders < encodersMax {
 		return f, b.encode(f)
 	}
 	return f, nil
+}
+
+// columnsCost is that of an encoder. It leaves room for output also with thousands of columns.
+func (b *buffer) columnsCost() int64 {
+	return min(encoderColumnCost*int64(b.layout.Columns), defaultTarget/4*3)
 }
 
 func (b *buffer) resize(f *file, bytes int64) {
@@ -148,7 +153,7 @@ func (b *buffer) encode(f *file) (err error) {
 	f.rows = f.rows[:0]
 	if f.unsized >= sizeEvery {
 		size := f.out.Size()
-		b.resize(f, size+f.bounds+min(encoderCost, 2*size)+encoderColumnCost*int64(b.layout.Columns))
+		b.resize(f, size+f.bounds+min(encoderCost, 2*size)+b.columnsCost())
 		f.unsized = 0
 		if size >= b.target && !slices.Contains(b.full, f) {
 			b.full = append(b.full, f)
