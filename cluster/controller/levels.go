@@ -144,7 +144,7 @@ var addedSettings = []struct {
 	{image.LevelActiveStore, protocol.ResourceTopic, []string{"iceberg.claim.from"}},
 	{levelJSONTables, protocol.ResourceTopic, []string{"iceberg.key.format", "iceberg.json.max.columns"}},
 	{levelTableCopies, protocol.ResourceTopic, []string{"iceberg.dropped.columns", "iceberg.accept.incomplete"}},
-	{image.LevelTableHolds, protocol.ResourceTopic, []string{config.IcebergRetentionWait}},
+	{image.LevelTableHolds, protocol.ResourceTopic, []string{config.IcebergRetentionWait, "iceberg.erasure.lag.ms"}},
 	{image.LevelPartialBackups, protocol.ResourceBroker, []string{config.BackupExclude, config.BackupDamage}},
 	{image.LevelDemotion, protocol.ResourceBroker, []string{
 		"auto.demotion.enable", "auto.demotion.slow.flush.ms", "auto.demotion.recovery.ms", config.StallTimeout,

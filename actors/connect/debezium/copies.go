@@ -1,6 +1,9 @@
 package debezium
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
 	"github.com/troupe-broker/troupe/actors/connect/internal/placeholder"
@@ -44,9 +47,26 @@ func (r *Run) diverged(topic string) {
 	}
 }
 
+func (r *Run) sendsTexts(t *Table) bool { return r.hasCopy(t.topic) && r.CopyOf(t.topic).Unchanged }
+
+// allowNull makes the field of a NOT NULL column optional when it cannot hold a value, provided that a copy gets that
+// value as text. The task would fail otherwise.
+func (r *Run) allowNull(t *Table, column int, cause error) {
+	f := &t.fields[column]
+	if !f.required || errors.Is(cause, ErrOutdated) || slices.Contains(t.keys, column) || !r.sendsTexts(t) {
+		return
+	}
+	f.required, f.fallback = false, nil
+	optional := t.row.Fields[f.at].Schema.Clone()
+	optional.Optional, optional.Default = true, nil
+	row := t.row.Clone() // earlier events keep theirs
+	row.Fields[f.at].Schema = optional
+	t.row, t.envelope = row, envelopeSchema(r.schemaName(t.topic), row, t.source.Schema)
+}
+
 // texts returns headers with the values that the last row from read lacks or has inexactly, if a copy wants them.
 func (r *Run) texts(t *Table, cells, older []Cell) (headers []connect.Header) {
-	if len(r.lossy) == 0 || !r.hasCopy(t.topic) || !r.CopyOf(t.topic).Unchanged {
+	if len(r.lossy) == 0 || !r.sendsTexts(t) {
 		return nil
 	}
 	for _, i := range r.lossy {

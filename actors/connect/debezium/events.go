@@ -36,6 +36,9 @@ func (r *Run) Change(out []connect.Record, t *Table, c *Change) (_ []connect.Rec
 			return out, err
 		}
 	}
+	if before != nil {
+		before.Schema = t.row // reading the new row may have made a field optional
+	}
 	headers := t.unavailable(c.After, c.Before)
 	if after != nil {
 		headers = append(headers, r.texts(t, c.After, c.Before)...)

@@ -152,6 +152,8 @@ func (t *Table) read(cells, older []Cell, r *Run) (*connect.Struct, error) {
 		v, err := f.value(cells, older, i)
 		lossy := err != nil
 		if err != nil {
+			r.allowNull(t, i, err)
+			row.Schema = t.row
 			if err = r.failed(t, f, err); err != nil {
 				return nil, err
 			}

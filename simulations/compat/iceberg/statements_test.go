@@ -114,11 +114,16 @@ func (s *script) create() step {
 
 func (s *script) insert(rows int) step {
 	var tuples []string
+	nulls := s.random.IntN(3) > 0 // which a column may refuse
 	for range rows {
 		id := s.random.IntN(100000)
 		values := []string{fmt.Sprint(id), fmt.Sprintf("'%c%d'", pick(s.random, []rune("kÖ")), id)}
 		for _, c := range s.columns {
-			values = append(values, pick(s.random, []string{s.value(c.kind), s.value(c.kind), "NULL"}))
+			choices := []string{s.value(c.kind), s.value(c.kind)}
+			if nulls {
+				choices = append(choices, "NULL")
+			}
+			values = append(values, pick(s.random, choices))
 		}
 		tuples = append(tuples, "("+strings.Join(values, ", ")+")")
 	}
@@ -190,20 +195,19 @@ func (s *script) define() step {
 		widen = s.alter("ALTER id TYPE bigint USING id + 1")
 	}
 	key := pick(s.random, []string{"id", "code", "code, id"})
+	fillNulls := fmt.Sprintf("UPDATE %s SET %s = %s WHERE %[2]s IS NULL", s.table, c.name, s.value(c.kind))
 	steps := []step{
 		{[]string{s.retype(c, kind)}, func() { s.columns[at].kind = kind }},
 		{[]string{s.retype(c, kind)}, func() { s.columns[at].kind = kind }},
 		{statements: []string{"TRUNCATE TABLE " + s.table}},
 		{statements: []string{widen}},
+		{statements: []string{fillNulls, required}},
 		{[]string{dropKey + ", ADD PRIMARY KEY (" + key + ")"}, func() { s.key = key }},
 		pick(s.random, []step{
 			{keyless, func() { s.key = "" }},
 			{[]string{"DROP TABLE " + s.table}, func() { s.dropped = true }},
 			{statements: []string{s.alter("ADD UNIQUE (code)")}},
 		}),
-	}
-	if c.kind != "nan" { // the connector fails on a value that it cannot have, unless it can be null
-		steps = append(steps, step{statements: []string{required}})
 	}
 	if len(s.columns) > 1 {
 		drop := func() { s.columns = slices.Delete(s.columns, at, at+1) }
