@@ -23,13 +23,30 @@ func (r *Run) DeleteOfNothing(t *Table) []connect.Record {
 	if err != nil { // the table can have no events
 		return nil
 	}
+	return r.deletedAlone(t, key, before)
+}
+
+// DeleteOfKey is DeleteOfNothing for a table of which only a key is known. A tombstone alone would not pass
+// ExtractNewRecordState.
+func (r *Run) DeleteOfKey(schema, table string, key *connect.Struct) []connect.Record {
+	t := &Table{ID: schema + "." + table, topic: r.Topic(schema, table), source: r.log.Source(schema, table)}
+	name := r.schemaName(t.topic)
+	t.key = &connect.Schema{Type: connect.TypeStruct, Name: r.keyName(t.topic), Fields: key.Schema.Fields}
+	t.row = &connect.Schema{Type: connect.TypeStruct, Name: name + ".Value", Optional: true, Fields: t.key.Fields}
+	t.envelope = envelopeSchema(name, t.row, t.source.Schema)
+	named := connect.Data{Schema: t.key, Value: &connect.Struct{Schema: t.key, Values: key.Values}}
+	return r.deletedAlone(t, named, &connect.Struct{Schema: t.row, Values: key.Values})
+}
+
+// deletedAlone is deleted outside a transaction.
+func (r *Run) deletedAlone(t *Table, key connect.Data, before *connect.Struct) []connect.Record {
 	defer func(metadata bool) { r.Metadata = metadata }(r.Metadata)
 	r.Metadata = false
 	return r.deleted(nil, t, key, before)
 }
 
-// KeyName returns the name of the schema of a topic's keys.
-func (r *Run) KeyName(topic string) string { return r.schemaName(topic) + ".Key" }
+// keyName returns the name of the schema of a topic's keys.
+func (r *Run) keyName(topic string) string { return r.schemaName(topic) + ".Key" }
 
 // Holds returns the topic of the row that follows those that Add has returned.
 func (m *Marker) Holds() string {

@@ -27,6 +27,8 @@ type Log struct {
 	Place func(source []any, as string)
 	// Transaction names the one that is being read.
 	Transaction func() string
+	// Source returns what all events of a table have in common in their source. Only DeleteOfKey needs it.
+	Source func(schema, table string) *connect.Struct
 }
 
 // Run makes the events of one run of a task, by its settings.

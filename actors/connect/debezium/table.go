@@ -94,7 +94,7 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 		}
 		t.fields = append(t.fields, f)
 	}
-	t.key = &connect.Schema{Type: connect.TypeStruct, Name: r.KeyName(t.topic)}
+	t.key = &connect.Schema{Type: connect.TypeStruct, Name: r.keyName(t.topic)}
 	own := key
 	key, err := r.columns.key(t.ID, key, columns)
 	t.fault = cmp.Or(err, r.checkNames(t, [2]string{schema, table}))

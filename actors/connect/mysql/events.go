@@ -58,14 +58,19 @@ type table struct {
 	*debezium.Table
 }
 
+// sourceOf returns what all events of a table have in common in their source.
+func (s *source) sourceOf(database, table string) *connect.Struct {
+	constants := s.run.Source(s.sourceSchema, database)
+	constants.Values[sourceTable] = table
+	return constants
+}
+
 func (s *source) shape(r relation) *table {
 	columns := make([]debezium.Column, len(r.columns))
 	for i, c := range r.columns {
 		columns[i] = s.forms.column(c)
 	}
-	constants := s.run.Source(s.sourceSchema, r.database)
-	constants.Values[sourceTable] = r.name
-	t := &table{r, s.run.Table(r.database, r.name, columns, r.key, constants)}
+	t := &table{r, s.run.Table(r.database, r.name, columns, r.key, s.sourceOf(r.database, r.name))}
 	if len(columns) > 0 {
 		s.copies.Described(r.forRefresh(), t.Table)
 	}

@@ -49,7 +49,8 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 	}
 	s.task, s.forms, s.sourceSchema = task, newForms(config), debezium.SourceSchema(name, sourceFields)
 	s.id = cmp.Or(uint32(config.Int("database.server.id")), crc32.ChecksumIEEE([]byte(task.Connector+" "+config.Text("topic.prefix")))|1<<31)
-	if s.run, err = debezium.NewRun(task, debezium.Log{Connector: name, Place: s.place, Transaction: s.transactionID}); err != nil {
+	log := debezium.Log{Connector: name, Place: s.place, Transaction: s.transactionID, Source: s.sourceOf}
+	if s.run, err = debezium.NewRun(task, log); err != nil {
 		return err
 	}
 	s.copies = refresh.New(task, s.run)

@@ -82,7 +82,8 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 // configure reads the settings.
 func (s *source) configure() (err error) {
 	config := s.task.Config
-	if s.run, err = debezium.NewRun(s.task, debezium.Log{Connector: connectorName, Place: s.place, Transaction: s.transactionID}); err != nil {
+	log := debezium.Log{Connector: connectorName, Place: s.place, Transaction: s.transactionID, Source: s.sourceOf}
+	if s.run, err = debezium.NewRun(s.task, log); err != nil {
 		return err
 	}
 	if s.wanted, err = newSelection(config); err != nil {

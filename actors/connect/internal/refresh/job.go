@@ -139,7 +139,7 @@ func (t *Tracker) Done(out []connect.Record, job *Job, c Chunk) []connect.Record
 	case c.Shape == nil || !tb.captured:
 		tb.blockedUntil = time.Now().Add(blockedPause)
 		if tb.announce && c.Shape == nil && tb.shape == nil {
-			out = append(out, t.tombstone(tb)...)
+			out = t.voidOfKey(out, tb)
 		} else if tb.announce && c.Shape == nil {
 			out = t.void(out, tb.shape)
 		}

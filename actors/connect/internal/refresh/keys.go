@@ -61,15 +61,12 @@ func (t *Tracker) loadKeys() {
 	}
 }
 
-// tombstone returns a void record for a table of which only the key is known.
-func (t *Tracker) tombstone(tb *table) []connect.Record {
-	key, err := keyConverter().Read("", []byte(tb.key))
-	row, ok := key.Value.(*connect.Struct)
+// voidOfKey is void for a table of which only the key is known.
+func (t *Tracker) voidOfKey(out []connect.Record, tb *table) []connect.Record {
+	stored, err := keyConverter().Read("", []byte(tb.key))
+	key, ok := stored.Value.(*connect.Struct)
 	if err != nil || !ok {
-		return nil
+		return out
 	}
-	topic := t.topicOf(tb.name)
-	key.Schema = key.Schema.Clone()
-	key.Schema.Name, key.Value = t.run.KeyName(topic), &connect.Struct{Schema: key.Schema, Values: row.Values}
-	return []connect.Record{{Topic: topic, Partition: connect.NoPartition, Key: key, Headers: t.header(topic, true)}}
+	return t.addVoid(out, t.run.DeleteOfKey(tb.name.Schema, tb.name.Table, key))
 }

@@ -306,7 +306,11 @@ func (t *Tracker) void(out []connect.Record, shape *debezium.Table) []connect.Re
 	if shape == nil {
 		return out
 	}
-	for _, r := range t.run.DeleteOfNothing(shape) {
+	return t.addVoid(out, t.run.DeleteOfNothing(shape))
+}
+
+func (t *Tracker) addVoid(out, deletes []connect.Record) []connect.Record {
+	for _, r := range deletes {
 		r.Headers = slices.Concat(r.Headers, t.header(r.Topic, true))
 		out = append(out, r)
 	}

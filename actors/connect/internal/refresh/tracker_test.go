@@ -54,10 +54,11 @@ func (p *pipeline) restart() {
 		}
 		return map[string]connect.Copy{topics[0]: {Exists: true, Refresh: p.request}}, nil
 	}
-	run, _ := debezium.NewRun(task, debezium.Log{Place: func([]any, string) {}})
+	var run *debezium.Run
+	source := func(string, string) *connect.Struct { return run.Source(debezium.SourceSchema("test", nil), "db") }
+	run, _ = debezium.NewRun(task, debezium.Log{Place: func([]any, string) {}, Source: source})
 	columns := []debezium.Column{{Codec: debezium.Int64, Name: "id"}, {Codec: debezium.Int64, Name: "v"}}
-	p.shape = run.Table(orders.Schema, orders.Table, columns, []string{"id"},
-		run.Source(debezium.SourceSchema("test", nil), "db"))
+	p.shape = run.Table(orders.Schema, orders.Table, columns, []string{"id"}, source("", ""))
 	p.Tracker, p.job = New(task, run), nil
 	p.Capture(context.Background(), []Name{orders})
 	p.Described(orders, p.shape)
@@ -235,9 +236,12 @@ func TestTheCopyHearsOfATableThatWasDroppedWhileTheTaskWasStopped(t *testing.T) 
 		p.Tracker = New(p.task, p.run)
 		p.Capture(t.Context(), nil)
 		out := p.Done(nil, p.Next(), Chunk{})
-		want := p.run.DeleteOfNothing(p.shape)[1]
-		if len(out) != 1 || out[0].Value.Value != nil || out[0].Key.Schema.Name != want.Key.Schema.Name {
+		want := p.run.DeleteOfNothing(p.shape)[0]
+		if len(out) != 2 || out[0].Key.Schema.Name != want.Key.Schema.Name {
 			t.Fatalf("records: %v", out)
+		}
+		if got := out[0].Value.Schema.Name; got != want.Value.Schema.Name { // or transforms would drop it
+			t.Errorf("the first record is a %s", got)
 		}
 		if p.send(out); p.opened <= p.swept || len(p.copied) != 1 || p.Next() != nil {
 			t.Errorf("generation %d of %d, rows %v", p.swept, p.opened, p.copied)
