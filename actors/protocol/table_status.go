@@ -48,4 +48,17 @@ type TableStatus struct {
 	// Refresh, unless 0, requests all rows of that table from its connector, with a generation of at least this number.
 	Refresh    int64
 	Refreshing bool // they are arriving
+
+	Rebuild TableRebuild
+}
+
+// TableRebuild is the progress of the rebuild that iceberg.rebuild.id requests. It is zero without that setting.
+type TableRebuild struct {
+	ID      int64
+	Begun   bool // the new content is being written
+	Done    bool // readers have it
+	Rows    int64
+	Lag     int64  // offsets that it lacks
+	Waiting string // for what else than those
+	Loss    string // why it has stopped until the operator accepts that rows are lost
 }

@@ -19,6 +19,10 @@ const (
 	IcebergTable = "iceberg.table.name"
 	// IcebergRetentionWait is the topic setting that bounds how long retention waits for the table.
 	IcebergRetentionWait = "iceberg.retention.wait.ms"
+	// IcebergRebuild is the topic setting that requests a rebuild of the table.
+	IcebergRebuild = "iceberg.rebuild.id"
+	// IcebergRebuildLoss is the topic setting that lets one rebuild lose rows.
+	IcebergRebuildLoss = "iceberg.rebuild.accept.loss"
 	// IcebergURL is the broker setting that names the object store of the tables.
 	IcebergURL = "iceberg.storage.url"
 	// IcebergRESTURL is the broker setting that names an external catalog.
@@ -75,6 +79,10 @@ var icebergTopicKeys = []Key{
 		Doc: "Whether a copy of a database table keeps or drops the columns that its source has dropped."},
 	{Name: "iceberg.accept.incomplete", Type: Long, Default: "0", Valid: atLeast(0), Enforced: true,
 		Doc: "Accepts the differences of an incomplete table that arose up to this time, which its status names."},
+	{Name: IcebergRebuild, Type: Long, Default: "0", Valid: atLeast(0), Enforced: true,
+		Doc: "A number above that of the last rebuild builds the table again from the earliest record."},
+	{Name: IcebergRebuildLoss, Type: Long, Default: "0", Valid: atLeast(0), Enforced: true,
+		Doc: "The iceberg.rebuild.id of a rebuild that may lose rows whose records the topic no longer has."},
 	{Name: "iceberg.claim.from", Type: String, Default: "", Enforced: true,
 		Doc: "Lets a copied or recovered cluster take over the table of its original, which the table's status names."},
 }

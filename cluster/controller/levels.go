@@ -89,6 +89,9 @@ func featureLevel(name string) int16 {
 	return image.LevelNext
 }
 
+// levelTableRebuilds brings rebuilds of Iceberg tables, which a writer of an earlier release would not notice.
+const levelTableRebuilds = 5
+
 // levelJSONTables brings typed columns for JSON and for keys in Iceberg tables.
 const levelJSONTables int16 = 5
 
@@ -145,6 +148,7 @@ var addedSettings = []struct {
 	{levelJSONTables, protocol.ResourceTopic, []string{"iceberg.key.format", "iceberg.json.max.columns"}},
 	{levelTableCopies, protocol.ResourceTopic, []string{"iceberg.dropped.columns", "iceberg.accept.incomplete"}},
 	{image.LevelTableHolds, protocol.ResourceTopic, []string{config.IcebergRetentionWait, "iceberg.erasure.lag.ms"}},
+	{levelTableRebuilds, protocol.ResourceTopic, []string{config.IcebergRebuild, config.IcebergRebuildLoss}},
 	{image.LevelPartialBackups, protocol.ResourceBroker, []string{config.BackupExclude, config.BackupDamage}},
 	{image.LevelDemotion, protocol.ResourceBroker, []string{
 		"auto.demotion.enable", "auto.demotion.slow.flush.ms", "auto.demotion.recovery.ms", config.StallTimeout,

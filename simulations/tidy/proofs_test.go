@@ -33,6 +33,7 @@ var withoutProof = map[string]string{
 	"partition/internal/remote/bucket.check.overwrite": "writes the probe of an access check",
 	"partition/internal/remote/bucket.Client.Check":    "deletes its own probe",
 	"actors/connect/iceberg.writer.createTable":        "creates an empty table, unless one exists",
+	"actors/connect/iceberg.drafts.newLetters":         "creates an empty table, unless one exists",
 	"actors/connect/iceberg.deadLetters.add":           "only adds row deletions to an edit",
 	"actors/connect/iceberg.writer.planLetterErasure":  "only adds row deletions to an edit",
 

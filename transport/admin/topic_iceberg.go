@@ -39,6 +39,8 @@ type IcebergTable struct {
 	Refresh    int64 `json:"refresh_request,omitempty" doc:"set while it needs all rows of its source table again"`
 	Refreshing bool  `json:"refreshing,omitempty" doc:"those are arriving"`
 
+	Rebuild *IcebergRebuild `json:"rebuild,omitempty" doc:"present while iceberg.rebuild.id is set"`
+
 	Lag           int64      `json:"lag" doc:"committed offsets that the table lacks, -1 if unknown"`
 	LagSeconds    float64    `json:"lag_seconds" doc:"since the table had last caught up"`
 	Lagging       bool       `json:"lagging" doc:"that is longer than five commit intervals and than a minute"`
@@ -53,6 +55,17 @@ type IcebergTable struct {
 
 	Query           string `json:"query,omitempty" doc:"reads the table in DuckDB"`
 	DeadLetterQuery string `json:"dead_letter_query,omitempty" doc:"reads the dead letters in DuckDB"`
+}
+
+// IcebergRebuild is the progress of a table's rebuild.
+type IcebergRebuild struct {
+	ID      int64  `json:"id"`
+	Begun   bool   `json:"begun" doc:"the new content is being written"`
+	Done    bool   `json:"done" doc:"readers have it"`
+	Rows    int64  `json:"rows" doc:"of the new content so far"`
+	Lag     int64  `json:"lag" doc:"offsets that it lacks"`
+	Waiting string `json:"waiting,omitempty" doc:"for what else than those"`
+	Loss    string `json:"loss,omitempty" doc:"why it has stopped until the loss of rows is accepted"`
 }
 
 // IcebergReport is the result of DescribeIceberg.
@@ -106,6 +119,9 @@ func newIcebergTable(s tagged.Table, missing []MissingNode, now time.Time) Icebe
 		Lagging: s.LagTime/5 > s.Interval && s.LagTime > time.Minute.Milliseconds(),
 		Rows:    s.Rows, Files: s.Files, Bytes: s.Bytes, DeadLetters: s.DeadLetters, Skipped: s.Skipped,
 		Query: scanQuery(s.Location), Appends: s.Appends, Refresh: s.Refresh, Refreshing: s.Refreshing,
+	}
+	if s.Rebuild.ID != 0 {
+		t.Rebuild = new(IcebergRebuild(s.Rebuild))
 	}
 	if s.External {
 		t.Query = scanQuery(s.Metadata)

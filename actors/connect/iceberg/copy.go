@@ -192,7 +192,7 @@ func (u *upserts) sealCopy() *rules.Copy {
 
 // dropFormerColumns follows a flush. The columns are null in all rows by then.
 func (u *upserts) dropFormerColumns(ctx context.Context) error {
-	if !u.copy.Clean {
+	if !u.copy.Clean || u.rebuild != nil { // the table must first get the IDs of all columns in the draft's files
 		return nil
 	}
 	var current []string

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -74,7 +75,7 @@ func (u *upserts) reportCopy() {
 	s := protocol.TableStatus{Interval: intervalOf(u.task.Config)}
 	u.copyStatus(&s)
 	var text string
-	if s.State == protocol.TableIncomplete {
+	if s.State == protocol.TableIncomplete && u.rebuild == nil {
 		text = fmt.Sprintf("table %s is incomplete: %s; %s", u.name, s.Problem, s.Advice)
 	}
 	if text == u.reported {
@@ -103,7 +104,7 @@ func copies(ctx context.Context, c connect.Config, topics []string) map[string]c
 	group.SetLimit(8)
 	for i, topic := range topics {
 		group.Go(func() error {
-			found[i] = lake.copyOf(ctx, lake.tableNameOf(c, topic))
+			found[i] = lake.copyOf(ctx, lake.tableNameOf(c, topic), c.Int(rebuildSetting))
 			return nil
 		})
 	}
@@ -118,16 +119,17 @@ func copies(ctx context.Context, c connect.Config, topics []string) map[string]c
 }
 
 // copyOf returns nil for an append table. One that cannot be read may be a copy.
-func (l *Lake) copyOf(ctx context.Context, name string) *connect.Copy {
+func (l *Lake) copyOf(ctx context.Context, name string, rebuildID int64) *connect.Copy {
 	_, content, err := l.Metadata(ctx, l.namespace, name)
-	var m struct{ Properties map[string]string }
+	var m format.Metadata
 	if err != nil || json.Unmarshal(content, &m) != nil {
 		return &connect.Copy{Exists: !errors.Is(err, fs.ErrNotExist)}
+	}
+	if r := rules.RebuildOf(&m); r.ID == rebuildID && r.ID > 0 {
+		return rebuiltCopy(r)
 	}
 	if m.Properties[modeKey] == appendMode {
 		return nil
 	}
-	var c rules.Checkpoint
-	_ = json.Unmarshal([]byte(m.Properties[rules.CheckpointKey]), &c) // the sink reports an invalid one
-	return &connect.Copy{Exists: true, Refresh: c.Copy.Request()}
+	return &connect.Copy{Exists: true, Refresh: rules.LastCheckpoint(&m).Copy.Request()}
 }

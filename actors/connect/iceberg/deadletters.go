@@ -30,7 +30,7 @@ type deadLetters struct {
 
 // openDeadLetters loads the table. With create, it creates a missing one.
 func (w *writer) openDeadLetters(ctx context.Context, create bool) error {
-	name := catalog.Name{Namespace: w.name.Namespace + deadLetterSuffix, Table: w.name.Table}
+	name := w.lettersName()
 	row := columns.RowShape(columns.DeadLetterShape())
 	t, err := w.openTable(ctx, name)
 	if errors.Is(err, catalog.ErrNoTable) && create {
@@ -140,7 +140,7 @@ func (d *deadLetters) add(ctx context.Context, e *table.Edit, pending rules.Dead
 	if err != nil || slices.ContainsFunc(t.Data, func(has format.File) bool { return has.Path == pending.Path }) {
 		return err
 	}
-	places, err := d.places(ctx, f.File)
+	places, err := placesOf(ctx, d.table, f.File)
 	if err != nil {
 		return err
 	}
@@ -169,7 +169,7 @@ func (d *deadLetters) find(ctx context.Context, wanted map[place]int64) (found [
 		if len(wanted) == 0 {
 			break
 		}
-		places, err := d.places(ctx, f)
+		places, err := placesOf(ctx, d.table, f)
 		if err != nil {
 			return nil, err
 		}
@@ -189,14 +189,14 @@ func (d *deadLetters) find(ctx context.Context, wanted map[place]int64) (found [
 	return found, nil
 }
 
-// places returns the record of each row of a file.
-func (d *deadLetters) places(ctx context.Context, f format.File) ([]place, error) {
-	ids, err := columnIDs(d.table, columns.Partition, columns.Offset)
+// placesOf returns the record of each row of a file.
+func placesOf(ctx context.Context, t *table.Table, f format.File) ([]place, error) {
+	ids, err := columnIDs(t, columns.Partition, columns.Offset)
 	if err != nil {
 		return nil, err
 	}
 	places := make([]place, f.Records)
-	return places, d.table.ReadColumns(ctx, f, ids, func(_ int, row int64, v any) error {
+	return places, t.ReadColumns(ctx, f, ids, func(_ int, row int64, v any) error {
 		switch v := v.(type) {
 		case int32:
 			places[row].partition = v

@@ -15,6 +15,8 @@
 //   - upsert.go finds the rows that it replaces, and deadletters.go takes it if it does not fit.
 //   - writer.go follows the offsets, and commit.go commits them with the files through internal/table.
 //
+// rebuild.go replaces the content of a table, and verify.go compares a copy with its database table.
+//
 // internal/rules has the invariants. The table format is written here, in internal/format, because apache/iceberg-go
 // would add a third to the binary and double a broker's idle memory.
 package iceberg

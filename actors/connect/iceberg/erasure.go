@@ -37,6 +37,9 @@ func (w *writer) erasureRule(ctx context.Context) rules.Erasure {
 
 // erase rewrites the files that have had deleted rows for too long, and notes what prevents their erasure.
 func (w *writer) erase(ctx context.Context) error {
+	if w.rebuild != nil { // a draft deletes no file
+		return nil
+	}
 	rule := w.erasureRule(ctx)
 	end := time.Now().Add(min(time.Duration(intervalOf(w.task.Config))*time.Millisecond, eraseTimeMax))
 	err := w.table.Erase(ctx, rule, end)

@@ -117,7 +117,7 @@ func (w *writer) outdatedLetters(ctx context.Context, f format.File) (positions 
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-	places, err := w.dead.places(ctx, f)
+	places, err := placesOf(ctx, w.dead.table, f)
 	if err != nil {
 		return nil, err
 	}

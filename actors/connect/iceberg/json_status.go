@@ -64,7 +64,7 @@ func (w *writer) formatWarnings() (lines []string) {
 		hint+"the values are JSON, and are kept as bytes: set %s=json for a column for each field", formatSetting)
 	add(p[mongoKey] != "" && p[modeKey] == appendMode && c.Text(modeSetting) == auto,
 		"MongoDB's change events are appended, so deleted documents stay: for a row for each document, set %s=json "+
-			"and another %s; or set %s=append", formatSetting, tableName, modeSetting)
+			"and rebuild the table; or set %s=append", formatSetting, modeSetting)
 	add(w.awaitedColumn() != "", "%s has no effect until a record gives the table the column %s", partitionBy,
 		w.awaitedColumn())
 	add(p[fullKey] == strconv.FormatInt(c.Int(columnsMaxSetting), 10),

@@ -29,7 +29,7 @@ func (w *writer) checkOwner(ctx context.Context, m *format.Metadata) error {
 	}
 	return &StopError{
 		"the table " + w.name.String() + " belongs to another cluster, of which this one is a copy or an earlier state",
-		"if that cluster is gone for good, set " + claimSetting + "=" + stamp + "; otherwise " + startOver,
+		"if that cluster is gone for good, set " + claimSetting + "=" + stamp + "; otherwise " + newTable,
 	}
 }
 

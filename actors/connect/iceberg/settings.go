@@ -29,7 +29,7 @@ var Sink = connect.Plugin{
 	ResetOffsets: func(connect.Config) error { return errOffsets },
 }
 
-var errOffsets = errors.New("the offsets are part of the table: set another iceberg.table.name to start over")
+var errOffsets = errors.New("the offsets are part of the table: set a higher iceberg.rebuild.id to start over")
 
 const (
 	storageURL    = "iceberg.storage.url"
@@ -129,6 +129,10 @@ var tableSettings = connect.Settings{
 		Doc: "Whether a copy of a database table keeps or drops the columns that its source has dropped."},
 	{Name: acceptSetting, Type: connect.Long, Default: "0", Valid: connect.AtLeast(0), Group: "Table",
 		Doc: "Accepts the differences of an incomplete table that arose up to this time, which its status names."},
+	{Name: rebuildSetting, Type: connect.Long, Default: "0", Valid: connect.AtLeast(0), Group: "Table",
+		Doc: "A number above that of the last rebuild builds each table again from the earliest record."},
+	{Name: lossSetting, Type: connect.Long, Default: "0", Valid: connect.AtLeast(0), Group: "Table",
+		Doc: "The iceberg.rebuild.id of a rebuild that may lose rows whose records the topic no longer has."},
 }
 
 // columnsMaxRange leaves room below the limit of a table's fields.
@@ -222,6 +226,9 @@ func review(c connect.Config) (found []connect.Finding) {
 	case c.Text("transforms") != "" && strings.EqualFold(c.Text("value.converter.schemas.enable"), "false"):
 		warn("value.converter", "Without a schema, numbers pass through transforms as 64 bits, and may be rounded.")
 	}
+	if c.Int(rebuildSetting) > 0 && c.Int("tasks.max") > 1 && c.Text(modeSetting) == appendMode {
+		warn(rebuildSetting, "The connector runs one task while this is set: remove it once the tables are rebuilt.")
+	}
 	if c.Text("errors.tolerance") == "all" && c.Text("errors.deadletterqueue.topic.name") == "" &&
 		converter+c.Text("transforms") != "" {
 		warn("errors.tolerance", "Records that a converter or a transform refuses are skipped, and are not in the "+
@@ -230,9 +237,9 @@ func review(c connect.Config) (found []connect.Finding) {
 	return found
 }
 
-// tasks runs one task for upserts, since a key may move to another partition.
+// tasks runs one task for upserts, since a key may move to another partition, and for a rebuild.
 func tasks(_ context.Context, c connect.Config, limit int) ([]connect.Config, error) {
-	if c.Text(modeSetting) != appendMode {
+	if c.Text(modeSetting) != appendMode || c.Int(rebuildSetting) > 0 {
 		limit = 1
 	}
 	return slices.Repeat([]connect.Config{c}, limit), nil

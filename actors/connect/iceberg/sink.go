@@ -18,7 +18,12 @@ type StopError struct{ Problem, Advice string }
 
 func (e *StopError) Error() string { return e.Problem + "; " + e.Advice }
 
-const startOver = "set another " + tableName + " to build a new table from the topic's earliest record"
+// The remedies for a table that cannot continue, and for one that is not the writer's to rebuild.
+const (
+	startOver = "rebuild the table from the topic's earliest record ('troupe topic rebuild', or a higher " +
+		rebuildSetting + " for iceberg-sink)"
+	newTable = "set another " + tableName + " to build a new table from the topic's earliest record"
+)
 
 // TableSink is a connect.Sink and a connect.Tracker with a table for each topic.
 type TableSink struct {
@@ -157,6 +162,9 @@ func (s *TableSink) Flush(ctx context.Context) (map[connect.Partition]int64, err
 	for _, topic := range slices.Sorted(maps.Keys(s.writers)) {
 		w := s.writers[topic]
 		err := w.flush(ctx)
+		if err == nil {
+			err = w.advanceRebuild(ctx)
+		}
 		if err != nil || len(s.writers) > loadedMax {
 			s.settle(w)
 		}
@@ -198,5 +206,7 @@ func (s *TableSink) Close(_ context.Context, partitions []connect.Partition) err
 // Status describes the table of a topic that has been opened, apart from its lag and problems. It also returns the
 // offsets that the table has reached.
 func (s *TableSink) Status(topic string) (protocol.TableStatus, map[int32]int64) {
-	return s.writers[topic].status()
+	status, offsets := s.writers[topic].status()
+	s.writers[topic].rebuildStatus(&status, offsets)
+	return status, offsets
 }

@@ -50,6 +50,7 @@ type writer struct {
 	dead    deadLetters
 	batch   batch
 	erasure erasure
+	rebuild *rebuild // nil unless table is a draft
 	charged charge
 
 	commits, failures int64
@@ -79,6 +80,9 @@ func newWriter(lake *Lake, task connect.SinkTask, topic string) *writer {
 // open adds partitions, and their first offsets to starts.
 func (w *writer) open(ctx context.Context, partitions []int32, starts map[connect.Partition]int64) (err error) {
 	if err = w.checkTopic(ctx); err != nil {
+		return err
+	}
+	if err = w.beginRebuild(ctx); err != nil {
 		return err
 	}
 	if w.table != nil {
@@ -154,7 +158,7 @@ func (w *writer) deleted(partition int32, start int64) error {
 	switch {
 	case w.table == nil:
 		at.committed, w.lostAt = start, now()
-	case w.task.Config.Text(onDataLoss) != "continue":
+	case w.task.Config.Text(onDataLoss) != "continue" && w.rebuild == nil: // a rebuild checks before its switch
 		return &StopError{gap, "set " + onDataLoss + "=continue to accept the loss, or " + startOver}
 	default:
 		w.batch.skipped += start - at.read.Next
@@ -188,7 +192,7 @@ func (w *writer) checkTopic(ctx context.Context) error {
 // openTable refuses a table that is not the topic's.
 func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table, error) {
 	c := table.Config{
-		Catalog: w.lake.catalog, Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
+		Catalog: w.catalog(), Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
 		Target: w.targetSize(), Maintenance: w.lake.memory.maintenance,
 		ShortSummaries: w.hasShortSummaries, Now: w.lake.now,
 	}
@@ -207,16 +211,20 @@ func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table
 			problem += " exists and was not created for a topic"
 		case p[topicKey] == w.topic:
 			problem += " belongs to an earlier topic of this name, which was deleted"
+			return &StopError{problem, startOver + ", or " + newTable}
 		default:
 			problem += " belongs to another topic"
 		}
-		return &StopError{problem, startOver + ", or drop that table"}
+		return &StopError{problem, newTable + ", or drop that table"}
 	})
 }
 
 func (w *writer) load(ctx context.Context) error {
 	t, err := w.openTable(ctx, w.name)
 	if err != nil {
+		return err
+	}
+	if err := w.endRebuilds(ctx, t); err != nil {
 		return err
 	}
 	if warning := w.lake.warning(); warning != "" {
@@ -251,6 +259,11 @@ func (w *writer) createTable(ctx context.Context, name catalog.Name, row *column
 	if err != nil {
 		return err
 	}
+	return w.catalog().Create(ctx, name, schema, w.propertiesOf(name, mode, c, w.rebuiltBy(name)))
+}
+
+// propertiesOf returns those of a new table.
+func (w *writer) propertiesOf(name catalog.Name, mode string, c rules.Checkpoint, rebuiltBy string) map[string]string {
 	properties := map[string]string{
 		topicKey: w.topic, topicIDKey: w.topicID, modeKey: mode, rules.CheckpointKey: c.Encode(),
 		"write.parquet.compression-codec": "zstd",
@@ -264,7 +277,10 @@ func (w *writer) createTable(ctx context.Context, name catalog.Name, row *column
 	if stamp := w.lake.stamp(); stamp != "" && name == w.name { // its dead letters follow it
 		properties[ownerKey] = stamp
 	}
-	return w.lake.catalog.Create(ctx, name, schema, properties)
+	if rebuiltBy != "" {
+		properties[rules.RebuiltKey] = rebuiltBy
+	}
+	return properties
 }
 
 // create creates the table for its first records.
@@ -300,6 +316,9 @@ func (w *writer) chooseMode(ctx context.Context, records []connect.Record) (stri
 	settings, err := w.task.Topics.Settings(ctx, w.topic)
 	if err != nil || isCompacted(settings) {
 		return upsertMode, err
+	}
+	if records == nil { // only the rebuild of an empty topic
+		return cmp.Or(w.rebuild.old.Properties[modeKey], appendMode), nil
 	}
 	i := slices.IndexFunc(records, func(r connect.Record) bool { return r.Topic == w.topic && r.Value.Value != nil })
 	if i < 0 || records[i].Key.Value == nil {
@@ -337,6 +356,7 @@ func (w *writer) put(ctx context.Context, records []connect.Record) error {
 		}
 		return nil
 	}
+	w.rebuild.observe(r.Partition, fingerprint)
 	if w.table == nil {
 		if err := w.create(ctx, records); err != nil {
 			return err

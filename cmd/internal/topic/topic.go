@@ -16,7 +16,7 @@ import (
 
 func Command(a *shell.App) *cobra.Command {
 	c := shell.Noun("topic", "Create, list, describe, alter, move, trim, delete and restore topics", topicCreate(a), topicList(a), topicDescribe(a), topicOffsets(a), topicAlter(a), topicReassign(a), topicElect(a),
-		topicTrim(a), topicRedrive(a), topicDelete(a), backup.TopicRestore(a))
+		topicTrim(a), topicRedrive(a), topicRebuild(a), topicDelete(a), backup.TopicRestore(a))
 	c.Aliases = []string{"topics"}
 	return c
 }
@@ -151,6 +151,7 @@ func icebergLines(t *admin.IcebergTable) [][]string {
 		fmt.Sprintf("%d, in %s of %s", t.Rows, display.Count(int(t.Files), "file"), display.Bytes(t.Bytes)))
 	add(t.Mode != "" || t.DeadLetters > 0, "dead letters", display.Decimal(t.DeadLetters))
 	add(t.Skipped > 0, "skipped offsets", display.Decimal(t.Skipped))
+	add(true, "rebuild", rebuildProgress(t.Rebuild))
 	add(true, "problem", t.Problem)
 	add(true, "advice", t.Advice)
 	for _, w := range t.Warnings {

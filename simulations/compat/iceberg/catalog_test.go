@@ -84,6 +84,8 @@ func TestTablesInApacheIcebergsRESTCatalog(t *testing.T) {
 			}
 			testAppends(r, create("orders", "append"), catalog)
 			testUpserts(r, create("latest", "upsert"), catalog)
+			visits := table{Name: "kafka.visits", Catalog: settings{"uri": catalog}}
+			testRebuild(t, r, settings{"iceberg.rest.url": catalog}, visits)
 		})
 	}
 }

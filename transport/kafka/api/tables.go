@@ -57,6 +57,12 @@ func redactTable(s *protocol.TableStatus) {
 	if s.Problem != "" {
 		s.Problem = hidden
 	}
+	if s.Rebuild.Waiting != "" {
+		s.Rebuild.Waiting = hidden
+	}
+	if s.Rebuild.Loss != "" {
+		s.Rebuild.Loss = hidden
+	}
 	if len(s.Warnings) > 0 {
 		s.Warnings = []string{hidden}
 	}

@@ -94,7 +94,7 @@ func (r *report) status() protocol.TableStatus {
 		s.Advice = "check the store, the catalog and the schema registry; the table continues by itself"
 	case r.problem != nil:
 		s.State, s.Problem = protocol.TableStopped, r.problem.Error()
-		s.Advice = "remove the cause, or set another iceberg.table.name to build a new table"
+		s.Advice = "remove the cause, or run 'troupe topic rebuild'"
 	case r.unread != nil:
 		s.State, s.Problem, s.Advice = protocol.TableRetrying, r.unread.Error(), "run 'troupe cluster health'"
 	}

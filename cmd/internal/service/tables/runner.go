@@ -53,6 +53,7 @@ func newRunner(s *Service, t *image.Topic, settings connect.Config) *runner {
 		Topic: t.Name, Namespace: s.settings.String(config.IcebergNamespace), Name: settings[config.IcebergTable],
 		State: protocol.TableStarting, Interval: interval,
 	}
+	r.report.table.Rebuild.ID = settings.Int(config.IcebergRebuild)
 	return r
 }
 

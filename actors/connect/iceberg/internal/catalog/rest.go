@@ -179,16 +179,6 @@ func hasTransforms(s *format.Spec) bool {
 	})
 }
 
-// equalSchema returns the index of a schema that differs from s only in its ID, or -1.
-func equalSchema(schemas []format.Schema, s format.Schema) int {
-	want, _ := json.Marshal(s) // it cannot fail
-	return slices.IndexFunc(schemas, func(has format.Schema) bool {
-		has.ID = s.ID
-		got, _ := json.Marshal(has)
-		return bytes.Equal(got, want)
-	})
-}
-
 func requirements(m *format.Metadata, c format.Change) []object {
 	var head any
 	if m.SnapshotID != -1 {
@@ -196,7 +186,10 @@ func requirements(m *format.Metadata, c format.Change) []object {
 	}
 	all := []object{{"type": "assert-table-uuid", "uuid": m.UUID}}
 	if c.Snapshot != nil {
-		return append(all, object{"type": "assert-ref-snapshot-id", "ref": format.MainBranch, "snapshot-id": head})
+		all = append(all, object{"type": "assert-ref-snapshot-id", "ref": format.MainBranch, "snapshot-id": head})
+	}
+	if c.Snapshot != nil && c.Schema == nil {
+		return all
 	}
 	return append(all,
 		object{"type": "assert-current-schema-id", "current-schema-id": m.SchemaID},
@@ -210,16 +203,19 @@ func updates(m *format.Metadata, c format.Change) (all []object) {
 	if s := c.Schema; s != nil {
 		// Iceberg's Java library does not add a schema that the table has had, and then has no last added one.
 		id, lastID := lastAdded, max(m.LastColumnID, format.LastID(s.Fields))
-		if i := equalSchema(m.Schemas, *s); i >= 0 {
+		if i := format.EqualSchema(m.Schemas, *s); i >= 0 {
 			id = m.Schemas[i].ID
 		} else {
 			all = append(all, object{"action": "add-schema", "schema": s, "last-column-id": lastID})
 		}
 		all = append(all, object{"action": "set-current-schema", "schema-id": id})
 	}
+	for _, s := range c.Specs {
+		all = append(all, object{"action": "add-spec", "spec": s})
+	}
 	if s := c.Spec; s != nil {
 		id := s.ID
-		if !slices.ContainsFunc(m.Specs, func(has format.Spec) bool { return has.ID == s.ID }) {
+		if !slices.ContainsFunc(slices.Concat(m.Specs, c.Specs), func(has format.Spec) bool { return has.ID == s.ID }) {
 			all, id = append(all, object{"action": "add-spec", "spec": s}), lastAdded
 		}
 		all = append(all, object{"action": "set-default-spec", "spec-id": id})
@@ -237,6 +233,9 @@ func updates(m *format.Metadata, c format.Change) (all []object) {
 	}
 	if len(c.Properties) > 0 {
 		all = append(all, object{"action": "set-properties", "updates": c.Properties})
+	}
+	if len(c.Removed) > 0 {
+		all = append(all, object{"action": "remove-properties", "removals": c.Removed})
 	}
 	for _, id := range c.Expired { // Iceberg 1.8 takes one ID in an update
 		all = append(all, object{"action": "remove-snapshots", "snapshot-ids": []int64{id}})

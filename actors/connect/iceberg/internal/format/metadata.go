@@ -38,6 +38,8 @@ type Metadata struct {
 
 	// Forgotten has the IDs of the snapshots that WithoutHistory has left out.
 	Forgotten []int64 `json:"-"`
+	// NameSequence, unless nil, replaces LastSequence in the names of new files.
+	NameSequence *int64 `json:"-"`
 
 	others map[string]json.RawMessage // such as sort orders and statistics, which pass through
 }
@@ -220,6 +222,24 @@ type Change struct {
 	Snapshot   *Snapshot // becomes the head of the main branch
 	Expired    []int64   // snapshots to remove
 	Properties map[string]string
+	Specs      []Spec   // are added, before Spec
+	Removed    []string // properties
+}
+
+// Set adds properties to the change.
+func (c *Change) Set(properties map[string]string) {
+	maps.Copy(c.Properties, properties)
+	c.Removed = slices.DeleteFunc(c.Removed, func(key string) bool { return properties[key] != "" })
+}
+
+// EqualSchema returns the index of a schema that differs from s only in its ID, or -1.
+func EqualSchema(schemas []Schema, s Schema) int {
+	want, _ := json.Marshal(s) // it cannot fail
+	return slices.IndexFunc(schemas, func(has Schema) bool {
+		has.ID = s.ID
+		got, _ := json.Marshal(has)
+		return string(got) == string(want)
+	})
 }
 
 // MainRef returns the main branch at a snapshot, with its retention settings.
@@ -239,18 +259,21 @@ func (m *Metadata) Apply(c Change, file string, now int64) *Metadata {
 	maps.Copy(n.Properties, m.Properties)
 	maps.Copy(n.Properties, c.Properties)
 	maps.Copy(n.Refs, m.Refs)
+	for _, key := range c.Removed {
+		delete(n.Properties, key)
+	}
 	if s := c.Schema; s != nil {
-		n.Schemas, n.SchemaID = append(slices.Clip(m.Schemas), *s), s.ID
-		n.LastColumnID = max(m.LastColumnID, LastID(s.Fields))
+		n.SchemaID, n.LastColumnID = s.ID, max(m.LastColumnID, LastID(s.Fields))
+		if n.Schema() == nil {
+			n.Schemas = append(slices.Clip(m.Schemas), *s)
+		}
+	}
+	for _, s := range c.Specs {
+		n.addSpec(s)
 	}
 	if s := c.Spec; s != nil {
+		n.addSpec(*s)
 		n.SpecID = s.ID
-		if n.Spec() == nil {
-			n.Specs = append(slices.Clip(m.Specs), *s)
-		}
-		for _, f := range s.Fields {
-			n.LastPartitionID = max(n.LastPartitionID, f.ID)
-		}
 	}
 	if s := c.Snapshot; s != nil {
 		n.Snapshots, n.SnapshotID, n.LastSequence = append(slices.Clip(m.Snapshots), *s), s.ID, s.Sequence
@@ -261,6 +284,15 @@ func (m *Metadata) Apply(c Change, file string, now int64) *Metadata {
 		n.expire(c.Expired)
 	}
 	return &n
+}
+
+func (m *Metadata) addSpec(s Spec) {
+	if !slices.ContainsFunc(m.Specs, func(has Spec) bool { return has.ID == s.ID }) {
+		m.Specs = append(slices.Clip(m.Specs), s)
+	}
+	for _, f := range s.Fields {
+		m.LastPartitionID = max(m.LastPartitionID, f.ID)
+	}
 }
 
 func (m *Metadata) expire(ids []int64) {

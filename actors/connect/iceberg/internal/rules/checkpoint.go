@@ -109,7 +109,8 @@ func (c Checkpoint) Encode() string {
 }
 
 // ErrPositionLost means that the table's rows are not those of any checkpoint that it has.
-var ErrPositionLost = errors.New("the table was replaced, or rolled back to a snapshot whose offsets have expired")
+var ErrPositionLost = errors.New("the table was replaced, or rolled back to a snapshot whose offsets have expired or " +
+	"that is from before a rebuild")
 
 // CheckpointOf returns the checkpoint that describes the main branch. fromList returns CheckpointKey in the header of a
 // manifest list, and is called only after a rollback.

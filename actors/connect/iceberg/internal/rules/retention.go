@@ -14,19 +14,26 @@ import (
 // Manifests have the forms of Iceberg's Java library, since some stores admit no others, with "troupe" in their UUID.
 const marker = "-7472-6f75-7065-"
 
+func nameSequence(m *format.Metadata) int64 {
+	if m.NameSequence != nil {
+		return *m.NameSequence
+	}
+	return m.LastSequence
+}
+
 // DataName names a data file or a delete file for a commit to m.
 func DataName(m *format.Metadata, random string) string {
-	return fmt.Sprintf("troupe-%s-%d-%s.parquet", m.UUID[:8], m.LastSequence, random)
+	return fmt.Sprintf("troupe-%s-%d-%s.parquet", m.UUID[:8], nameSequence(m), random)
 }
 
 // ManifestName names a manifest.
 func ManifestName(m *format.Metadata, random string) string {
-	return fmt.Sprintf("%s%s%s-m%d.avro", m.UUID[:8], marker, random, m.LastSequence)
+	return fmt.Sprintf("%s%s%s-m%d.avro", m.UUID[:8], marker, random, nameSequence(m))
 }
 
 // ListName names the manifest list of a snapshot.
 func ListName(m *format.Metadata, snapshotID int64, random string) string {
-	return fmt.Sprintf("snap-%d-%d-%s%s%s.avro", snapshotID, m.LastSequence, m.UUID[:8], marker, random)
+	return fmt.Sprintf("snap-%d-%d-%s%s%s.avro", snapshotID, nameSequence(m), m.UUID[:8], marker, random)
 }
 
 var ownNames = []*regexp.Regexp{

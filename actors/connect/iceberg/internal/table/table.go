@@ -126,6 +126,8 @@ func (t *Table) load(ctx context.Context) (catalog.Version, error) {
 		return v, t.config.Vanished
 	} else if errors.Is(err, catalog.ErrNoTable) || err == nil && v.UUID != t.UUID {
 		return v, fmt.Errorf("%w: the table %s was dropped", rules.ErrFenced, t.config.Name)
+	} else if err == nil && rules.RebuiltBy(v.Metadata) != rules.RebuiltBy(t.Metadata) {
+		return v, fmt.Errorf("%w: the table %s was rebuilt", rules.ErrFenced, t.config.Name)
 	}
 	return v, err
 }
@@ -138,6 +140,9 @@ func (t *Table) adopt(ctx context.Context, v catalog.Version) error {
 		}
 	}
 	checkpoint, err := t.checkpointOf(ctx, v.Metadata)
+	if err == nil {
+		err = checkpoint.CheckRebuilt(v.Metadata)
+	}
 	if err != nil {
 		return err
 	}
