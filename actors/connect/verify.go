@@ -25,6 +25,16 @@ type CapturedTable struct {
 	Field func(column string) string
 	// Partial says why only some of its rows are copied, if that is so.
 	Partial string
+	// Rows reads the table as it is now, without locks that block writers. It calls begin, and then visit with the
+	// event of each row. It is nil for a source without change events.
+	Rows func(ctx context.Context, begin func(RowForm) error, visit func(Record) error) error
+}
+
+// RowForm describes the rows in the change events of a table.
+type RowForm struct {
+	Row, Key *Schema  // Key is nil for a table without one
+	Columns  []string // of the table, by their names in the database
+	Omitted  []string // fields that Row lacks because of their type, and that events have only as text
 }
 
 // Verification asks a sink to compare its tables with those of a source while both run.
@@ -36,6 +46,11 @@ type Verification struct {
 	// CatchUp returns when the sink has written everything that the source database has now. written returns the
 	// offsets that the sink keeps itself.
 	CatchUp func(ctx context.Context, written func(context.Context) (map[Partition]int64, error)) error
+	// CatchUpTopic is CatchUp for one topic, of a sink that keeps all its offsets.
+	CatchUpTopic func(ctx context.Context, topic string,
+		written func(context.Context) (map[Partition]int64, error)) error
+	// Readable returns the ID of a topic, or nothing if that does not exist. It fails if the sink may not read it.
+	Readable func(ctx context.Context, topic string) (id string, err error)
 	// Report is called with the state of a table as it grows, and last with Done.
 	Report func(TableReport)
 }

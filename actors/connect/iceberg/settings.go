@@ -23,7 +23,7 @@ var Sink = connect.Plugin{
 	Class: "iceberg-sink", Version: "1.0", Doc: "Writes each topic to an Apache Iceberg table, exactly once.",
 	Settings:  slices.Concat(lakeSettings, storeSettings, tableSettings),
 	Converter: "org.apache.kafka.connect.converters.ByteArrayConverter", KeepsNulls: true,
-	Check: check, Review: review, Tasks: tasks, Copies: copies,
+	Check: check, Review: review, Tasks: tasks, Copies: copies, Verify: verify,
 	Sink:         func() connect.Sink { return &TableSink{} },
 	AlterOffsets: func(connect.Config, []connect.SourceOffset) error { return errOffsets },
 	ResetOffsets: func(connect.Config) error { return errOffsets },

@@ -34,7 +34,9 @@ func capture(ctx context.Context, config connect.Config) (c connect.Capture, err
 	defer db.close()
 	tables, err := db.tables(ctx, wanted.has)
 	for _, t := range tables {
-		c.Tables = append(c.Tables, run.Captured(t.database, t.database, t.name))
+		captured := run.Captured(t.database, t.database, t.name)
+		captured.Rows = rowReader{config, t}.rows
+		c.Tables = append(c.Tables, captured)
 	}
 	return c, err
 }

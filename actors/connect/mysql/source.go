@@ -43,6 +43,20 @@ type source struct {
 
 // Start connects, and finds out where to begin.
 func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error) {
+	if err := s.configure(task); err != nil {
+		return err
+	}
+	config := task.Config
+	if s.at, err = newPosition(task.Offset(s.run.Partition)); err != nil {
+		return err
+	}
+	s.at.snapshot = s.at.snapshot || s.at.file != "" && debezium.SnapshotMode(config) == "always"
+	s.written = s.at.file
+	return s.begin(ctx)
+}
+
+// configure reads the settings.
+func (s *source) configure(task connect.SourceTask) (err error) {
 	config, name := task.Config, "mysql"
 	if strings.Contains(config.Text("connector.class"), "MariaDb") { // by the class, not the server: readers of events know the one that they were made for
 		name = "mariadb"
@@ -54,15 +68,8 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 		return err
 	}
 	s.copies = refresh.New(task, s.run)
-	if s.wanted, err = newSelection(config); err != nil {
-		return err
-	}
-	if s.at, err = newPosition(task.Offset(s.run.Partition)); err != nil {
-		return err
-	}
-	s.at.snapshot = s.at.snapshot || s.at.file != "" && debezium.SnapshotMode(config) == "always"
-	s.written = s.at.file
-	return s.begin(ctx)
+	s.wanted, err = newSelection(config)
+	return err
 }
 
 // begin connects, and begins a snapshot if the log does not have everything that is wanted.

@@ -58,6 +58,7 @@ func capture(ctx context.Context, config connect.Config) (c connect.Capture, err
 			}
 			return field(column)
 		}
+		t.Rows = rowReader{config, s.publication, name}.rows
 		c.Tables = append(c.Tables, t)
 	}
 	return c, err

@@ -17,6 +17,7 @@
 //	GET    /connectors/NAME/topics                  PUT /connectors/NAME/topics/reset forgets them
 //	GET    /connectors/NAME/offsets                 PATCH and DELETE, of a stopped connector
 //	POST   /connectors/NAME/verify/SINK             ?table=T&limit=100&wait=5m; streams VerifyLine; not in Kafka Connect
+//	POST   /connectors/NAME/verify                  likewise, with the Iceberg tables of the brokers
 //	GET    /connector-plugins                       ?connectorsOnly=false has converters and transforms too
 //	GET    /connector-plugins/CLASS/config          settings, with explanations
 //	PUT    /connector-plugins/CLASS/config/validate what is wrong with a configuration, setting by setting

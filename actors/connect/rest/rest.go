@@ -71,6 +71,7 @@ func New(o Options) http.Handler {
 	}
 	s.mux.Handle("GET /metrics", metrics(s.Herder))
 	s.mux.HandleFunc("POST /connectors/{name}/verify/{sink}", s.verify)
+	s.mux.HandleFunc("POST /connectors/{name}/verify", s.verify)
 	sites := http.NewCrossOriginProtection()
 	sites.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		write(w, failed(http.StatusForbidden, "Cross-origin requests are not allowed"))

@@ -25,6 +25,8 @@ type Config struct {
 	Log             *slog.Logger // nil: slog.Default
 	// Copies returns the Iceberg tables that the brokers keep of some topics. It may be nil.
 	Copies func(ctx context.Context, topics []string) (map[string]connect.Copy, error)
+	// VerifyTables is connect.Plugin.Verify for those tables. It may be nil.
+	VerifyTables func(ctx context.Context, v connect.Verification) error
 
 	dial dialer // to other workers; nil: by TCP
 }

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -10,7 +11,8 @@ import (
 
 // Verifier is a Herder that can compare the tables of a pipeline.
 type Verifier interface {
-	// Verify calls report as each table progresses, and last with Done.
+	// Verify calls report as each table progresses, and last with Done. Without a sink, it compares the source with
+	// the Iceberg tables of the brokers.
 	Verify(ctx context.Context, source, sink string, o task.VerifyOptions, report func(connect.TableReport)) error
 }
 
@@ -18,8 +20,12 @@ type Verifier interface {
 func (w *Worker) Verify(
 	ctx context.Context, source, sink string, o task.VerifyOptions, report func(connect.TableReport),
 ) error {
-	var specs [2]task.Spec
-	for i, name := range []string{source, sink} {
+	names := []string{source, sink}
+	if sink == "" {
+		names = names[:1]
+	}
+	specs := make([]task.Spec, len(names))
+	for i, name := range names {
 		e, err := w.known(name)
 		if err != nil {
 			return err
@@ -29,11 +35,20 @@ func (w *Worker) Verify(
 			return refuse(http.StatusBadRequest, "%s: %v", name, err)
 		}
 	}
-	hide := func(text string) string { return specs[0].Hide(specs[1].Hide(text)) }
-	err := task.Verify(ctx, specs[0], specs[1], o, func(r connect.TableReport) {
+	hide := func(text string) string { return specs[0].Hide(specs[len(specs)-1].Hide(text)) }
+	hidden := func(r connect.TableReport) {
 		r.Error = hide(r.Error)
 		report(r)
-	})
+	}
+	var err error
+	switch {
+	case sink != "":
+		err = task.Verify(ctx, specs[0], specs[1], o, hidden)
+	case w.Config.VerifyTables != nil:
+		err = task.VerifyBrokerTables(ctx, specs[0], w.Config.VerifyTables, o, hidden)
+	default:
+		err = errors.New("this worker cannot read the Iceberg tables of the brokers: name a sink")
+	}
 	if err != nil {
 		return refuse(http.StatusBadRequest, "Cannot verify: %s", hide(err.Error()))
 	}

@@ -21,9 +21,10 @@ import (
 )
 
 const connectVerifyHelp = `Compare the tables that a source connector copies with those that a sink connector writes,
-and list the keys that differ. Both keep running, and nothing is written or locked.
+and list the keys that differ. Both keep running, and nothing is written or locked. The sink is a sql-sink or an
+iceberg-sink. Without one, the tables are compared with the Iceberg tables that the brokers keep of their topics.
 
-The worker compares checksums of 20,000 rows at a time. It reports a row only if that still differs after the
+The worker compares checksums of groups of rows. It reports a row only if that still differs after the
 pipeline has caught up, so writes during the comparison cause no false alarm.`
 
 // tableReports is what connect verify prints.
@@ -60,10 +61,11 @@ func (all tableReports) Table() [][]string {
 
 func connectVerify(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify SOURCE SINK", Short: "Compare the tables of a database-to-database pipeline",
-		Long:    connectVerifyHelp,
-		Example: "  troupe connect verify shop report\n  troupe connect verify shop report --table public.orders",
-		Args:    shell.ArgCount(2, 2, "the names of a source connector and a sink connector"),
+		Use: "verify SOURCE [SINK]", Short: "Compare the tables of a database with their copies",
+		Long: connectVerifyHelp,
+		Example: "  troupe connect verify shop report\n  troupe connect verify shop report --table public.orders\n" +
+			"  troupe connect verify shop   # with the Iceberg tables of its topics",
+		Args: shell.ArgCount(1, 2, "the name of a source connector, and optionally that of a sink connector"),
 	}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
@@ -72,12 +74,13 @@ func connectVerify(a *shell.App) *cobra.Command {
 	wait := cmd.Flags().Duration("wait", 5*time.Minute, "how long the pipeline may take to catch up")
 	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (tableReports, error) {
 		query := url.Values{"table": *tables, "limit": {strconv.Itoa(*limit)}, "wait": {wait.String()}}
-		reports, err := w.verify(ctx, []string{"connectors", names[0], "verify", names[1]}, "?"+query.Encode())
+		path := append([]string{"connectors", names[0], "verify"}, names[1:]...)
+		reports, err := w.verify(ctx, path, "?"+query.Encode())
 		for _, t := range reports {
 			if err == nil && (t.Error != "" || len(t.Differences) > 0) {
 				err = &problem.Error{
 					What: "not all tables were found equal", Kind: problem.Unhealthy,
-					Next: "troupe connect status " + names[0] + " " + names[1] + " shows warnings about missed changes",
+					Next: "troupe connect status " + strings.Join(names, " ") + " shows warnings about missed changes",
 				}
 			}
 		}

@@ -40,7 +40,8 @@ type inside struct {
 	broker   *config.Broker
 	settings connect.Config // as they were given
 	health   workerhealth.Watcher
-	branch   string // the cluster ID if the broker belongs to a branch; set before start
+	branch   string        // the cluster ID if the broker belongs to a branch; set before start
+	verify   tableVerifier // set before start
 
 	mu      sync.Mutex
 	stopped bool   // guarded by mu
@@ -54,7 +55,7 @@ func insideOf(a *shell.App, broker *config.Broker) *inside {
 	if !enabled {
 		return nil
 	}
-	return &inside{app: a, broker: broker, settings: settings}
+	return &inside{app: a, broker: broker, settings: settings, verify: verifyTableFiles}
 }
 
 // conditions returns what is wrong with the worker and its connectors.
@@ -131,7 +132,7 @@ func (in *inside) run(ctx context.Context, bound []string, levels *rest.Levels, 
 	if err := in.checkBranch(ctx, client); err != nil {
 		return err
 	}
-	return work(client, ctx, settings, levels, log, insideStop, &in.health)
+	return work(client, ctx, settings, levels, log, insideStop, &in.health, in.verify)
 }
 
 // noteBranch ties the worker of a branch to that cluster.

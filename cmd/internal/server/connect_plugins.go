@@ -3,6 +3,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -20,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/web"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/cmd/internal/service/tables"
+	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -49,5 +51,10 @@ func (b *broker) newTables(clock env.Clock) tableWriter {
 	}
 	service := tables.New(b.settings, clock, b.log)
 	b.loadTable, b.listTables = service.Metadata, service.Tables
+	if b.worker != nil && b.worker.broker == b.settings { // the nodes of troupe dev share the first one's
+		b.worker.verify = func(ctx context.Context, v connect.Verification, status *workerhealth.Tables) error {
+			return service.Verify(ctx, v, locator(status))
+		}
+	}
 	return tableWriter{service.Statuses, service.Run}
 }

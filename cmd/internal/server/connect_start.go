@@ -134,12 +134,16 @@ func runWorker(a *shell.App, ctx context.Context, file string, o *connectOptions
 		return err
 	}
 	levels := &rest.Levels{}
-	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), StopTimeout, &workerhealth.Watcher{})
+	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), StopTimeout,
+		&workerhealth.Watcher{}, verifyTableFiles)
 }
+
+// tableVerifier compares the tables of a database with the Iceberg tables of the brokers.
+type tableVerifier func(context.Context, connect.Verification, *workerhealth.Tables) error
 
 // work runs a worker with the brokers of this client until ctx ends, and then gives it so long to stop.
 func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest.Levels, log *slog.Logger,
-	stopping time.Duration, health *workerhealth.Watcher) error {
+	stopping time.Duration, health *workerhealth.Watcher, verify tableVerifier) error {
 	a.SASL.ForConnectors = true // a connector that overrides bootstrap.servers inherits the worker's login
 	seeds, client, err := awaitBrokers(a, ctx, log)
 	if err != nil {
@@ -163,8 +167,9 @@ func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest
 	}
 	defer tables.Close()
 	w, err := worker.Start(ctx, worker.Config{
-		Copies:   tables.Copies,
-		Settings: config, Plugins: Plugins(a), URL: door.url, Client: client, Login: a.Login, Version: ConnectVersion, Commit: shell.Commit, Log: log,
+		Copies:       tables.Copies,
+		VerifyTables: func(ctx context.Context, v connect.Verification) error { return verify(ctx, v, tables) },
+		Settings:     config, Plugins: Plugins(a), URL: door.url, Client: client, Login: a.Login, Version: ConnectVersion, Commit: shell.Commit, Log: log,
 	})
 	if err != nil {
 		return &problem.Error{What: "cannot start the worker", Why: err.Error(), Next: why, Cause: err}

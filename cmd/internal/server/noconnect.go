@@ -3,10 +3,14 @@
 package server
 
 import (
+	"context"
+	"errors"
+
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -19,3 +23,7 @@ func Plugins(a *shell.App) connect.Plugins {
 }
 
 func (b *broker) newTables(env.Clock) tableWriter { return tableWriter{} }
+
+func verifyTableFiles(context.Context, connect.Verification, *workerhealth.Tables) error {
+	return errors.New("this binary was built with the tag noconnect")
+}

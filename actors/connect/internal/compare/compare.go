@@ -53,7 +53,8 @@ type Comparison struct {
 	Progress       func()
 	Report         *connect.TableReport
 
-	suspects map[string]*suspect
+	suspects       map[string]*suspect
+	source, target func(ctx context.Context, keys [][]any) (map[string]Digest, error)
 }
 
 type suspect struct {
@@ -66,7 +67,7 @@ var errLimit = errors.New("the limit of differences is reached")
 
 // Run compares the tables.
 func (c *Comparison) Run(ctx context.Context) (err error) {
-	c.suspects = map[string]*suspect{}
+	c.suspects, c.source, c.target = map[string]*suspect{}, c.Source.Lookup, c.Target.Lookup
 	for r, more := (Range{}), true; more && err == nil; r.After = r.Last {
 		r.Last, err = c.Source.Boundary(ctx, r.After, ChunkRows)
 		if err == nil {
@@ -75,6 +76,11 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 		more = r.Last != nil
 		c.Progress()
 	}
+	return c.finish(ctx, err)
+}
+
+// finish takes the result of the search for suspects.
+func (c *Comparison) finish(ctx context.Context, err error) error {
 	if err == nil {
 		err = c.settle(ctx)
 	}
@@ -152,11 +158,11 @@ func (c *Comparison) recheck(ctx context.Context, first bool) error {
 	for i, id := range ids {
 		keys[i] = c.suspects[id].key
 	}
-	target, err := c.Target.Lookup(ctx, keys)
+	target, err := c.target(ctx, keys)
 	if err != nil {
 		return err
 	}
-	source, err := c.Source.Lookup(ctx, keys)
+	source, err := c.source(ctx, keys)
 	for i := 0; i < len(ids) && err == nil; i++ {
 		id, s := ids[i], c.suspects[ids[i]]
 		still := !first && s.source == source[id] && s.target == target[id]

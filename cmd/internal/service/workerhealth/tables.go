@@ -2,6 +2,7 @@ package workerhealth
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -36,6 +37,22 @@ func (t *Tables) Copies(ctx context.Context, topics []string) (map[string]connec
 		}
 	}
 	return copies, err
+}
+
+// Of returns the table of a topic, and fails if that has none.
+func (t *Tables) Of(ctx context.Context, topic string) (admin.IcebergTable, error) {
+	client, err := t.connect(ctx)
+	if err != nil {
+		return admin.IcebergTable{}, err
+	}
+	report, err := client.DescribeIceberg(ctx, topic)
+	if err != nil {
+		return admin.IcebergTable{}, err
+	} else if len(report.Tables) == 0 {
+		return admin.IcebergTable{}, fmt.Errorf("the topic %s has no Iceberg table: set iceberg.enable=true, or name "+
+			"the sink that copies it", topic)
+	}
+	return report.Tables[0], nil
 }
 
 func (t *Tables) connect(ctx context.Context) (_ *admin.Client, err error) {
