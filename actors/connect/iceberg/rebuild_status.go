@@ -17,6 +17,9 @@ func (w *writer) rebuildStatus(s *protocol.TableStatus, offsets map[int32]int64)
 	if r == nil {
 		opened := w.table != nil || len(w.partitions) > 0 // a table that is yet to be created needs no rebuild
 		s.Rebuild.Done = s.Rebuild.ID > 0 && opened
+		if s.Rebuild.Done && w.table != nil { // a lower ID has had no effect
+			s.Rebuild.ID = max(s.Rebuild.ID, rules.RebuiltBy(w.table.Metadata))
+		}
 		return
 	}
 	s.Rebuild = protocol.TableRebuild{

@@ -129,11 +129,14 @@ func (r *rebuilder) describe(ctx context.Context) (t admin.IcebergTable, own map
 }
 
 func (r *rebuilder) run(ctx context.Context, changes []kadm.AlterConfig) (admin.IcebergTable, error) {
-	_, own, err := r.describe(ctx)
+	t, own, err := r.describe(ctx)
 	if err != nil {
 		return admin.IcebergTable{}, err
 	}
 	last, _ := strconv.ParseInt(display.OrEmpty(own[config.IcebergRebuild]), 10, 64) // 0 without the setting
+	if t.Rebuild != nil {
+		last = max(last, t.Rebuild.ID)
+	}
 	r.id = max(r.app.Now().UnixMilli(), last+1)
 	changes = append(changes, setNumber(config.IcebergRebuild, r.id))
 	if r.yes {
@@ -169,6 +172,8 @@ func (r *rebuilder) await(ctx context.Context) (admin.IcebergTable, error) {
 		}
 		seen = time.Now()
 		switch {
+		case b.Done && (r.yes || !askedAt.IsZero()): // the consent must not apply to a table of another name
+			return t, r.alter(ctx, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: config.IcebergRebuildLoss})
 		case b.Done, b.Begun && r.noWait && t.State != "stopped":
 			return t, nil
 		case b.Loss != "" && askedAt.IsZero():
