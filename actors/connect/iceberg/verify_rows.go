@@ -82,10 +82,12 @@ func newPairing(t *table.Table, form connect.RowForm) (*pairing, error) {
 		}
 	}
 	for _, f := range form.Key.Fields {
-		if len(byField[f.Name]) < 2 || slices.Contains(p.mismatched, f.Name) {
+		at := byField[f.Name]
+		absent := len(at) < 2 || fields[at[0]].ID > t.LastColumnID && len(t.Data) > 0
+		if absent || slices.Contains(p.mismatched, f.Name) {
 			return nil, fmt.Errorf("the target lacks the key column %s, or has it with another type", f.Name)
 		}
-		p.key, p.keyNames = append(p.key, byField[f.Name]...), append(p.keyNames, f.Name)
+		p.key, p.keyNames = append(p.key, at...), append(p.keyNames, f.Name)
 	}
 	return p, nil
 }

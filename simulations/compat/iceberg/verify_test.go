@@ -5,11 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/testkit"
@@ -61,6 +65,7 @@ func TestVerifyComparesADatabaseWithItsTables(t *testing.T) {
 				"DELETE FROM items WHERE id = 103")
 			v.underLoad(func() { v.expect("changed id=101", "extra id=103", "missing id=1000") })
 
+			v.cancelRebuild()
 			v.must("topic", "rebuild", v.topic, "--brokers", v.broker)
 			putConnector(t, v.worker, "lake", with(v.sink, settings{"iceberg.rebuild.id": "1"}))
 			testkit.Eventually(t, func() error { return errors.Join(v.verify(nil), v.verify(nil, "lake")) })
@@ -68,6 +73,13 @@ func TestVerifyComparesADatabaseWithItsTables(t *testing.T) {
 			v.must("topic", "rebuild", v.topic, "--brokers", v.broker, "-c", "iceberg.mode=append")
 			if err := v.verify(nil); err == nil || !strings.Contains(err.Error(), "append mode") {
 				t.Fatalf("a table in append mode: %v", err)
+			}
+
+			v.denyRead()
+			for _, sink := range [][]string{nil, {"lake"}} {
+				if err := v.verify(nil, sink...); err == nil || !strings.Contains(err.Error(), "lacks READ") {
+					t.Fatalf("a table without READ: %v", err)
+				}
 			}
 		})
 	}
@@ -82,14 +94,19 @@ type verifyRun struct {
 }
 
 func newVerifyRun(t *testing.T, script verifyScript) *verifyRun {
-	v := &verifyRun{source: script.source(t), t: t, script: script, worker: testkit.Address(t)}
+	v := &verifyRun{source: script.source(t), t: t, script: script}
+	listener, users := testkit.Address(t), filepath.Join(t.TempDir(), "users")
+	must(t, os.WriteFile(users, []byte("tester: only-for-this-test\n"), 0o600))
+	v.worker = "tester:only-for-this-test@" + listener
 	registry := "http://" + testkit.Address(t)
 	broker := start(t, settings{
 		"iceberg.storage.url": "file://" + t.TempDir(), "connect.enable": "true", "log.durability": "os",
-		"connect.listeners": "http://" + v.worker, "schema.registry.listeners": registry,
+		"connect.listeners": "http://" + listener, "schema.registry.listeners": registry,
 		"group.initial.rebalance.delay.ms": "0", "log.iceberg.commit.interval.ms": "200",
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 		"connect.offset.storage.partitions": "1", "connect.offset.flush.interval.ms": "200",
+		"authorizer.class.name":          "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found": "true", "connect.rest.basic.auth.file": users,
 	}, process.Troupe(troupe(t), testkit.Address(t), ""))
 	v.broker, v.topic = broker.Addrs()[0], "routed."+v.schema+".items"
 	config := with(with(v.connector, script.connectors), settings{
@@ -150,6 +167,30 @@ func (v *verifyRun) verify(want []string, sink ...string) error {
 func (v *verifyRun) expect(differences ...string) {
 	v.t.Helper()
 	must(v.t, errors.Join(v.verify(differences), v.verify(differences, "lake")))
+}
+
+// cancelRebuild cancels one that waits for the stopped connector.
+func (v *verifyRun) cancelRebuild() {
+	v.must("connect", "stop", "shop", "--worker", "http://"+v.worker)
+	v.must("topic", "rebuild", v.topic, "--brokers", v.broker, "--no-wait")
+	if err := v.verify(nil); err == nil || !strings.Contains(err.Error(), "being rebuilt") {
+		v.t.Fatalf("a table during its rebuild: %v", err)
+	}
+	v.must("topic", "rebuild", v.topic, "--brokers", v.broker, "--cancel")
+	v.must("connect", "resume", "shop", "--worker", "http://"+v.worker)
+}
+
+// denyRead leaves the worker's user all other permissions on the topic.
+func (v *verifyRun) denyRead() {
+	const user = "User:ANONYMOUS"
+	admin := kadm.NewClient(dial(v.t, []string{v.broker}))
+	for _, acls := range []*kadm.ACLBuilder{
+		kadm.NewACLs().Allow(user).Operations(kadm.OpAll), kadm.NewACLs().Deny(user).Operations(kadm.OpRead),
+	} {
+		created, err := admin.CreateACLs(bounded(v.t), acls.Topics(v.topic).ResourcePatternType(kadm.ACLPatternLiteral))
+		must(v.t, err)
+		must(v.t, created[0].Err)
+	}
 }
 
 // underLoad keeps changing the rows below 100.
