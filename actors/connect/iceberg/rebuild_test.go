@@ -3,6 +3,7 @@ package iceberg
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -70,13 +71,7 @@ func TestARebuildIsAtomicUnderFaults(t *testing.T) {
 				s.check(err)
 			}
 		}
-		t.Repeat(map[string]func(*rapid.T){
-			"": func(*rapid.T) {
-				if s.catalog.calls > 0 {
-					s.catalog.calls = 0
-					verify(false)
-				}
-			},
+		actions := map[string]func(*rapid.T){
 			"produce": s.produceSome,
 			"commit a part": func(t *rapid.T) {
 				step(t, func(d *driver) error {
@@ -108,7 +103,14 @@ func TestARebuildIsAtomicUnderFaults(t *testing.T) {
 				s.config[partitionBy] = rapid.SampledFrom([]string{"", "none", "_kafka_partition"}).Draw(t, "by")
 			},
 			"cancel": func(*rapid.T) { s.config[rebuildSetting], s.config[modeSetting] = "0", auto },
-		})
+		}
+		names := append(slices.Sorted(maps.Keys(actions)), "rebuild", "write with faults")
+		for _, name := range rapid.SliceOfN(rapid.SampledFrom(names), 8, 16).Draw(t, "actions") {
+			if actions[name](t); s.catalog.calls > 0 {
+				s.catalog.calls = 0
+				verify(false)
+			}
+		}
 		s.sync()
 		for _, commit := range s.catalog.late {
 			commit()
