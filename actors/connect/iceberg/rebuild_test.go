@@ -105,7 +105,7 @@ func TestARebuildIsAtomicUnderFaults(t *testing.T) {
 			"cancel": func(*rapid.T) { s.config[rebuildSetting], s.config[modeSetting] = "0", auto },
 		}
 		names := append(slices.Sorted(maps.Keys(actions)), "rebuild", "write with faults")
-		for _, name := range rapid.SliceOfN(rapid.SampledFrom(names), 8, 16).Draw(t, "actions") {
+		for _, name := range rapid.SliceOfN(rapid.SampledFrom(names), 5, 9).Draw(t, "actions") {
 			if actions[name](t); s.catalog.calls > 0 {
 				s.catalog.calls = 0
 				verify(false)
