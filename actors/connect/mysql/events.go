@@ -238,6 +238,7 @@ func (s *source) statement(ctx context.Context, database, text string) error {
 	if text == "BEGIN" {
 		return nil
 	}
+	text = executedText(text)
 	name, ok := truncated(database, text)
 	switch {
 	case !ok:

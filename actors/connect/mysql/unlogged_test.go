@@ -16,8 +16,16 @@ func TestDDLThatChangesRowsNamesItsTables(t *testing.T) {
 		"ALTER TABLE a ADD c int":                         "[]",
 		"ALTER TABLE a DROP INDEX i":                      "[]",
 		"CREATE TABLE a (n int)":                          "[]",
+
+		"/*!40000 ALTER TABLE a ADD c int DEFAULT 2 */":           "[d.a]",
+		"ALTER TABLE a /*M!100100 DROP c */":                      "[d.a]",
+		"ALTER TABLE a /* 99999 DROP c */ ADD d int":              "[]",
+		"/*!40000 ALTER TABLE `a` DISABLE KEYS */":                "[]",
+		"rename /* tool */ table a to `#b`, -- it's\n c to a":     "[d.a d.#b d.c d.a]",
+		`ALTER TABLE a COMMENT '/*', DROP c, COMMENT '*/'`:        "[d.a]",
+		"SET STATEMENT x='a FOR b', y=1 FOR ALTER TABLE a DROP c": "[d.a]",
 	} {
-		if got := fmt.Sprint(alteredBy("d", statement)); got != want {
+		if got := fmt.Sprint(alteredBy("d", executedText(statement))); got != want {
 			t.Errorf("%s: got %s, want %s", statement, got, want)
 		}
 	}
