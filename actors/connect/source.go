@@ -94,4 +94,6 @@ type Copy struct {
 	Unchanged bool
 	// Alone says that the source's transforms route no other of the topics to the same one.
 	Alone bool
+	// DropsDeletes says that a transform of the source drops them, so that the copy is meant to keep deleted rows.
+	DropsDeletes bool
 }

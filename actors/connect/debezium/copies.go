@@ -38,6 +38,33 @@ func (r *Run) DeleteOfKey(schema, table string, key *connect.Struct) []connect.R
 	return r.deletedAlone(t, named, &connect.Struct{Schema: t.row, Values: key.Values})
 }
 
+// unlikely has a number of each type that few keys are, and that fits the smallest column of that type.
+var unlikely = map[connect.Type]any{
+	connect.TypeInt8: int8(-128), connect.TypeInt16: int16(-127), connect.TypeInt32: int32(-8_388_607),
+	connect.TypeInt64: int64(-8_388_607),
+}
+
+// MakeUnlikely changes the events of DeleteOfNothing for a table that may have rows, so that they hardly delete one. It
+// reports false if the key has no field for that.
+func MakeUnlikely(deletes []connect.Record) (done bool) {
+	if len(deletes) == 0 || deletes[0].Key.Value == nil {
+		return false
+	}
+	key := deletes[0].Key.Value.(*connect.Struct) // the tombstone shares it
+	before := deletes[0].Value.Value.(*connect.Struct).Values[envelopeBefore].(*connect.Struct)
+	for i, f := range key.Schema.Fields {
+		isText := f.Schema.Type == connect.TypeString && (f.Schema.Name == "" || f.Schema.Name == UUIDName)
+		done = done || isText && f.Schema.Default == nil // it is empty, or all zeros
+		if n, ok := unlikely[f.Schema.Type]; ok && f.Schema.Name == "" {
+			key.Values[i], done = n, true
+			if before.Schema.Field(f.Name) >= 0 {
+				before.Set(f.Name, n)
+			}
+		}
+	}
+	return done
+}
+
 // deletedAlone is deleted outside a transaction.
 func (r *Run) deletedAlone(t *Table, key connect.Data, before *connect.Struct) []connect.Record {
 	defer func(metadata bool) { r.Metadata = metadata }(r.Metadata)

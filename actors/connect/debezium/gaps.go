@@ -21,7 +21,7 @@ func (r *Run) Unlogged(table, cause string) error {
 	if r.task.Config.Text(unloggedMode) == "fail" {
 		return fmt.Errorf("%w; set %s=warn to continue", err, unloggedMode)
 	}
-	if r.hasCopy(r.Topic(table)) {
+	if r.hasCopy(r.Topic(table)) && !r.CopyOf(r.Topic(table)).DropsDeletes {
 		err = fmt.Errorf("%s: %s. Its Iceberg table follows that, or says that it is incomplete. Any other target "+
 			"gets no deletes for it: %s", table, cause, Resnapshot)
 	}

@@ -3,6 +3,7 @@ package iceberg
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -134,12 +135,15 @@ func (u *upserts) noteLoss(reason string, at int64) {
 	}
 }
 
-// noteDeadLetter takes a record that has left its row as it was. curable says that a snapshot would have the row.
-func (u *upserts) noteDeadLetter(ctx context.Context, r *columns.Row, curable bool) error {
+// leaveOut takes a record that leaves its row as it was. That is a dead letter, unless it is a valid event that only
+// lacks an unchanged value, and its connector can send the row again.
+func (w *writer) leaveOut(ctx context.Context, r *columns.Row, why error) error {
+	u := w.upserts
 	if u == nil || !u.copy.Database {
-		return nil
+		return w.reject(ctx, r, why)
 	}
 	m := markOf(lastHeader(r, copymark.Header))
+	curable := errors.Is(why, errUnchanged)
 	f := rules.Fault{
 		Reason: "changes without a key are dead letters: the source table needs a primary key",
 		Epoch:  u.copy.EpochOf(m), Time: now(), Source: m.Source, Manual: !curable,
@@ -151,8 +155,23 @@ func (u *upserts) noteDeadLetter(ctx context.Context, r *columns.Row, curable bo
 		}
 		f.Reason, f.Key = "the latest change of a row is a dead letter", faultKey(hash)
 	}
+	if curable && m.Source != "" {
+		f.Reason = "the latest change of a row lacks an unchanged TOAST value"
+		u.copy.Add(f)
+		return nil
+	}
 	u.copy.Add(f)
-	return nil
+	return w.reject(ctx, r, why)
+}
+
+// noteMisfit takes a field of an event without a schema whose column is null, because it has another type.
+func (u *upserts) noteMisfit(field string) {
+	if u == nil || u.mark.Source == "" {
+		return
+	}
+	reason := fmt.Sprintf("the column %.100q has another type than some values, which are in %s: events need a "+
+		"schema for the table to follow types", field, columns.Overflow)
+	u.copy.Add(rules.Fault{Reason: reason, Epoch: u.mark.Epoch, Time: now(), Source: u.mark.Source, Manual: true})
 }
 
 func faultKey(h keyHash) string { return fmt.Sprintf("%x", h[:8]) }

@@ -33,6 +33,10 @@ func (w *writer) copyStatus(s *protocol.TableStatus) {
 		return
 	}
 	c := u.copy
+	if c.KeepsDeleted() {
+		s.Warnings = append(s.Warnings, hint+"the connector's ExtractNewRecordState drops deletes, so the table keeps "+
+			"deleted and truncated rows: for an exact copy, set its delete.tombstone.handling.mode=tombstone")
+	}
 	if !c.Incomplete() && w.table.Checkpoint.Copy.Incomplete() {
 		c = w.table.Checkpoint.Copy
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
+	"github.com/troupe-broker/troupe/actors/connect/internal/placeholder"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -246,6 +247,46 @@ func TestADeadLetterMakesACopyIncompleteUntilItsRowChanges(t *testing.T) {
 	c.expectState("dead letter")
 	c.event("u", 1, `"v":2`)
 	c.expectState("")
+}
+
+func TestAnUpdateWithoutItsToastValueIsRefreshedAndNoDeadLetter(t *testing.T) {
+	c := newCapture(t, 1)
+	c.define("v string")
+	c.mark.Epoch, c.mark.Phase = now(), copymark.Steady
+	c.event("c", 1, `"v":"`+placeholder.Text+`"`)
+	if s := c.expectState("TOAST"); s.Refresh == 0 || s.DeadLetters != 0 {
+		t.Errorf("the request is %d, with %d dead letters", s.Refresh, s.DeadLetters)
+	}
+	c.event("r", 1, `"v":"whole"`)
+	c.expectState("")
+}
+
+func TestARefreshKeepsDeletedRowsIfTheConnectorDropsDeletes(t *testing.T) {
+	c := newCapture(t, 1)
+	c.mark.Epoch, c.mark.Phase, c.mark.Keeps = now(), copymark.Steady, true
+	c.event("c", 1, `"v":1`)
+	c.expectState("")
+	c.begin(copymark.Ended)
+	c.event("r", 2, `"v":2`)
+	if s := c.expectState(""); s.Rows != 2 || !strings.Contains(fmt.Sprint(s.Warnings), "drops deletes") {
+		t.Errorf("%d rows, and the warnings %q", s.Rows, s.Warnings)
+	}
+	c.mark.Keeps = false
+	c.begin(copymark.Ended)
+	c.event("r", 2, `"v":2`)
+	if s := c.expectState(""); s.Rows != 1 || len(s.Warnings) != 0 {
+		t.Errorf("%d rows, and the warnings %q", s.Rows, s.Warnings)
+	}
+}
+
+func TestACopyWithoutASchemaIsIncompleteAfterAChangeOfType(t *testing.T) {
+	c := newCapture(t, 1, formatSetting+"=json", modeSetting+"=upsert")
+	c.mark.Epoch, c.mark.Phase = now(), copymark.Steady
+	for _, step := range [][2]string{{`1`, ""}, {`"one"`, "need a schema"}} {
+		r := c.produce(0, "1", []byte(`{"op":"u","source":{"connector":"mysql"},"after":{"id":1,"v":`+step[0]+`}}`))
+		r.Headers = []connect.Header{{Key: copymark.Header, Value: data([]byte(c.mark.String()))}}
+		c.expectState(step[1])
+	}
 }
 
 func TestValuesThatAColumnCannotHoldAreKeptAsText(t *testing.T) {

@@ -230,10 +230,7 @@ func (u *upserts) completeFrom(ctx context.Context, path string, rows map[int64]
 
 // giveUp makes a dead letter of an event, and leaves the previous row in place.
 func (u *upserts) giveUp(ctx context.Context, in *incomplete, why error) error {
-	if err := u.noteDeadLetter(ctx, in.record, errors.Is(why, errUnchanged)); err != nil {
-		return err
-	}
-	if err := u.reject(ctx, in.record, why); err != nil {
+	if err := u.leaveOut(ctx, in.record, why); err != nil {
 		return err
 	}
 	delete(u.incomplete, in.key.hash)

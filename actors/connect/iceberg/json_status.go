@@ -39,7 +39,11 @@ func (w *writer) noteReading(ctx context.Context, row rowDocument, reading colum
 		w.warn(columns.Overflow + " has Debezium's placeholder for unchanged data: give the source table " +
 			"REPLICA IDENTITY FULL")
 	}
-	if reading.Misfit == "" || w.table.Properties[misfitKey] != "" {
+	if reading.Misfit == "" {
+		return nil
+	}
+	w.upserts.noteMisfit(reading.Misfit)
+	if w.table.Properties[misfitKey] != "" {
 		return nil
 	}
 	return w.setProperty(ctx, misfitKey, reading.Misfit)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
+	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
 )
 
 // The writer keeps no index from keys to rows, which every other commit to the table would invalidate. A commit scans
@@ -154,6 +155,9 @@ func (u *upserts) add(ctx context.Context, source *connect.Record, r *columns.Ro
 		return u.truncate()
 	} else if err != nil {
 		return err
+	}
+	if u.mark.Void && u.mark.Phase == copymark.Stale { // it may have only the key's columns
+		return nil
 	}
 	u.observeColumns(v.shape, r)
 	if u.mark.Void {

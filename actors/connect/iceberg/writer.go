@@ -370,9 +370,7 @@ func (w *writer) put(ctx context.Context, records []connect.Record) error {
 	}
 	err := w.addRecord(ctx, records, r)
 	if unfit, ok := errors.AsType[unfitError](err); ok {
-		if err = w.upserts.noteDeadLetter(ctx, r, errors.Is(unfit.error, errUnchanged)); err == nil {
-			err = w.reject(ctx, r, unfit.error)
-		}
+		err = w.leaveOut(ctx, r, unfit.error)
 	}
 	if err != nil {
 		return err

@@ -48,8 +48,10 @@ func (s *source) readChunk(ctx context.Context, job *refresh.Job) (*heldChunk, e
 	c, name := &heldChunk{job: job, at: map[string]int{}}, tableName{job.Schema, job.Table}
 	t, err := s.describeNow(ctx, name)
 	if err == nil && t != nil {
-		c.Shape = t.Table
-		err = s.fillChunk(ctx, c, t)
+		c.Shape, c.Excluded = t.Table, !s.wanted.has(name)
+		if !c.Excluded {
+			err = s.fillChunk(ctx, c, t)
+		}
 	}
 	if errors.Is(err, connect.ErrRetriable) {
 		return nil, err

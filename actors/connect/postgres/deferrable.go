@@ -23,6 +23,17 @@ type (
 	}
 )
 
+// checkDeferred takes a change of a table with a deferrable key. A copy can be repaired, so the task then continues.
+func (s *source) checkDeferred(t *table, c *debezium.Change) error {
+	name := tableName{t.schema, t.name}.forRefresh()
+	err := s.stream.arrivals.check(t, c)
+	if err == nil || !s.copies.HasCopy(name) {
+		return err
+	}
+	s.copies.Diverged(name)
+	return s.run.Unlogged(t.id(), "rows may have shared a value of its deferrable key within a transaction")
+}
+
 // check returns an error for a change that may concern another row than the one that consumers have for its key.
 func (a arrivals) check(t *table, c *debezium.Change) error {
 	oldKey, oldRow := t.digests(c.Before, nil)

@@ -32,6 +32,9 @@ type definition struct {
 	Columns      []definitionPart
 	Partitions   []definitionPart
 	Others       []definitionPart // the publication, its entry there, and the labels of its enums
+	// AlteredBy and NamedBy are the transactions that have last changed its row in pg_class and its row type.
+	AlteredBy, NamedBy uint32
+	Unlogged           int // see unloggedParts
 }
 
 // definitionPart is a column by its number, or an object by its OID. Filled says that it came with values or rows.
@@ -41,10 +44,12 @@ type definitionPart struct {
 	Filled bool
 	// Version is the transaction that last altered a column, or the relfilenode of a partition.
 	Version string
+	// AlteredBy is the transaction that attached a partition, or that last changed one of definition.Others.
+	AlteredBy string
 }
 
 // fingerprint is a checksum of the parts that a table had. Parts added later change it only if they are filled.
-type fingerprint struct{ lastColumn, lastOID, sum, columnVersions, files uint32 }
+type fingerprint struct{ lastColumn, lastOID, sum, columnVersions, files, history uint32 }
 
 // changeSince returns what may have changed rows without events, or "".
 func (d definition) changeSince(f fingerprint) string {
@@ -93,15 +98,18 @@ func (d definition) fingerprint() (f fingerprint) {
 	}
 	f.sum = d.sum(f)
 	f.columnVersions, f.files = versions(d.Columns, f.lastColumn), d.File^versions(d.Partitions, f.lastOID)
+	f.history = d.history(f.lastOID)
 	return f
 }
 
 // definitions are the fingerprints of the captured tables.
 type definitions struct {
-	of      map[uint32]fingerprint // by OID
-	names   map[uint32]string
-	text    string // as offsets have them
-	checked time.Time
+	of    map[uint32]fingerprint // by OID
+	names map[uint32]string
+	// partitioned has the OIDs of the tables and of their partitions, with true for partitioned tables.
+	partitioned map[uint32]bool
+	text        string // as offsets have them
+	checked     time.Time
 	// checkedAt is how far the WAL had been read then, and took is how long the check took.
 	checkedAt pglogrepl.LSN
 	took      time.Duration
@@ -110,7 +118,15 @@ type definitions struct {
 const (
 	definitionsField  = "table_fingerprints"
 	fingerprintFormat = "%x:%x:%x:%x:%x:%x "
+	// historyFormat follows the fingerprint of a table with a copy. Earlier releases ignore it.
+	historyFormat = "%x/%x "
 )
+
+// has reports whether the last look at the catalog has found a table or partition.
+func (d *definitions) has(oid uint32) bool {
+	_, found := d.partitioned[oid]
+	return found
+}
 
 func definitionsOf(offset connect.Position) definitions {
 	d := definitions{of: map[uint32]fingerprint{}}
@@ -122,27 +138,35 @@ func definitionsOf(offset connect.Position) definitions {
 			&oid, &f.lastColumn, &f.lastOID, &f.sum, &f.columnVersions, &f.files)
 		if err == nil {
 			d.of[oid] = f
+		} else if _, err := fmt.Sscanf(entry+" ", historyFormat, &oid, &f.history); err == nil {
+			if known, ok := d.of[oid]; ok {
+				known.history = f.history
+				d.of[oid] = known
+			}
 		}
 	}
 	return d
 }
 
 // A partition was attached, not created empty, if another transaction made its row type.
-const definitionsQuery = `SELECT c.oid, n.nspname, c.relname,
+var definitionsQuery = `SELECT c.oid, n.nspname, c.relname,
 	coalesce((SELECT indkey::text FROM pg_index WHERE indrelid = c.oid AND indisprimary), ''), c.relfilenode,
 	(SELECT jsonb_agg(jsonb_build_object('Number', attnum, 'Text', concat_ws(' ', attname, atttypid, atttypmod),
 		'Filled', atthasdef OR atthasmissing OR attnotnull, 'Version', xmin::text) ORDER BY attnum)
 		FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped),
 	(SELECT jsonb_agg(jsonb_build_object('Number', p.relid::oid::int8, 'Filled', NOT i.xmin = t.xmin,
-		'Version', r.relfilenode::text) ORDER BY p.relid)
+		'Version', r.relfilenode::text, 'AlteredBy', i.xmin::text) ORDER BY p.relid)
 		FROM pg_partition_tree(c.oid) p JOIN pg_inherits i ON i.inhrelid = p.relid
 		JOIN pg_class r ON r.oid = p.relid JOIN pg_type t ON t.oid = r.reltype WHERE c.relkind = 'p'),
-	(SELECT jsonb_agg(jsonb_build_object('Number', oid::int8, 'Text', enumlabel) ORDER BY oid) FROM (
-		SELECT e.oid, enumlabel FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+	(SELECT jsonb_agg(jsonb_build_object('Number', oid::int8, 'Text', enumlabel, 'AlteredBy', altered) ORDER BY oid)
+		FROM (SELECT e.oid, enumlabel, e.xmin::text AS altered FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
 			JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype) WHERE attrelid = c.oid AND attnum > 0
-		UNION SELECT r.oid, '' FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
+		UNION SELECT r.oid, '', '' FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
 			WHERE prrelid = c.oid AND pubname = $3
-		UNION SELECT oid, concat(pubinsert, pubupdate, pubdelete) FROM pg_publication WHERE pubname = $3) o)
+		UNION SELECT oid, concat(pubinsert, pubupdate, pubdelete), xmin::text FROM pg_publication
+			WHERE pubname = $3) o),
+	c.xmin::text::int8, (SELECT xmin::text::int8 FROM pg_type WHERE oid = c.reltype),
+	(SELECT count(*) FROM (` + unloggedParts("c.oid") + `) u)
 	FROM unnest($1::text[], $2::text[]) w(schema, name) JOIN pg_namespace n ON n.nspname = w.schema
 	JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = w.name ORDER BY c.oid`
 
@@ -163,7 +187,7 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 		return explain(err)
 	}
 	was, now := s.definitions, definitions{of: map[uint32]fingerprint{}, names: map[uint32]string{},
-		checked: time.Now(), took: time.Since(began)}
+		partitioned: map[uint32]bool{}, checked: time.Now(), took: time.Since(began)}
 	if s.stream != nil {
 		now.checkedAt = max(s.at.commit, s.stream.idleAt)
 	}
@@ -173,6 +197,10 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 	for _, d := range all {
 		f := d.fingerprint()
 		now.of[d.OID], now.names[d.OID] = f, d.Schema+"."+d.Name
+		for _, p := range d.Partitions {
+			now.partitioned[p.Number] = false
+		}
+		now.partitioned[d.OID] = d.File == 0
 		if old, ok := was.of[d.OID]; ok && d.changeSince(old) != "" && err == nil {
 			err = s.run.Unlogged(now.names[d.OID], d.changeSince(old))
 		}
@@ -180,6 +208,9 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 		if len(all) <= fingerprintsMax || copied {
 			now.text += fmt.Sprintf(fingerprintFormat,
 				d.OID, f.lastColumn, f.lastOID, f.sum, f.columnVersions, f.files)
+		}
+		if copied {
+			now.text += fmt.Sprintf(historyFormat, d.OID, f.history)
 		}
 	}
 	for _, oid := range slices.Sorted(maps.Keys(was.of)) {

@@ -19,6 +19,9 @@ func (s *source) truncate(m *pglogrepl.TruncateMessage, done bool) (err error) {
 		if s.piece != nil && t != nil && t.id() == s.piece.table.id() {
 			s.piece.rows = nil
 		}
+		if t != nil && s.copies.HasCopy(tableName{t.schema, t.name}.forRefresh()) {
+			s.truncatedBy[id] = s.at.txID
+		}
 		switch {
 		case t == nil || err != nil || done && s.run.Skipped[debezium.OpTruncate]:
 		case done:

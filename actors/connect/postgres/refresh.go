@@ -1,9 +1,11 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"time"
 
@@ -69,6 +71,57 @@ func (d definition) hidesRows(f fingerprint) bool {
 		len(added) > 0 && (now.files != f.files || now.lastColumn != f.lastColumn+uint32(len(added)))
 }
 
+// changedUnseen reports DDL that leaves a table defined as it was, and may hide changes from the stream while it is in
+// effect: SET UNLOGGED and back, which looks like VACUUM FULL, or a partition that was detached for a while.
+func (s *source) changedUnseen(d definition, old fingerprint, known bool) bool {
+	if !known {
+		return d.Unlogged > 0
+	}
+	rewritten := old.files != d.File^versions(d.Partitions, old.lastOID) && s.truncatedBy[d.OID] != d.AlteredBy
+	return rewritten || old.history != 0 && old.history != d.history(old.lastOID)
+}
+
+// history is a checksum, other than 0, of the transactions that have last named the table, attached its partitions and
+// altered its publication and enum labels.
+func (d definition) history(lastOID uint32) uint32 {
+	text := fmt.Appendln(nil, d.NamedBy, d.Unlogged)
+	for _, p := range slices.Concat(d.Partitions, d.Others) {
+		if p.Number <= lastOID {
+			text = fmt.Appendln(text, p.AlteredBy)
+		}
+	}
+	return max(1, crc32.ChecksumIEEE(text))
+}
+
+// unloggedParts returns a query for a table and its partitions, as far as the WAL lacks their changes.
+func unloggedParts(table string) string {
+	return `SELECT FROM (SELECT relid::oid FROM pg_partition_tree(` + table + `) UNION SELECT ` + table + `::oid) p
+		JOIN pg_class r ON r.oid = p.relid WHERE r.relpersistence = 'u' AND r.relkind = 'r' OR r.relkind = 'f'`
+}
+
+// followRelation takes a table that the stream describes. With publish_via_partition_root, a partition follows its
+// root. One that the catalog lacks may have come and gone between two looks, and has left its rows in the copy.
+func (s *source) followRelation(ctx context.Context, oid uint32, t *table) error {
+	root := s.stream.root
+	s.stream.root = nil
+	if t != nil && s.definitions.partitioned[oid] {
+		s.stream.root = t
+	}
+	owner := cmp.Or(root, t)
+	if owner == nil || !s.copies.HasCopies() || s.definitions.has(oid) {
+		return nil
+	}
+	if err := s.checkDefinitions(ctx); err != nil {
+		return err
+	}
+	if !s.definitions.has(oid) {
+		s.copies.Changed(tableName{owner.schema, owner.name}.forRefresh())
+	} else if s.definitions.partitioned[oid] {
+		s.stream.root = t
+	}
+	return nil
+}
+
 // followDefinitions tells the copies what DDL has done since the fingerprints in was.
 func (s *source) followDefinitions(ctx context.Context, was definitions, all []definition) error {
 	var names []refresh.Name
@@ -85,7 +138,9 @@ func (s *source) followDefinitions(ctx context.Context, was definitions, all []d
 		switch old, ok := was.of[d.OID]; {
 		case !ok && kept < len(was.of), ok && d.changeSince(old) != "": // it may have replaced a table that is gone
 			s.copies.Changed(names[i])
-		case lacks, ok && d.hidesRows(old):
+		case lacks, s.changedUnseen(d, old, ok):
+			s.copies.Suspect(names[i])
+		case ok && d.hidesRows(old):
 			s.copies.Doubt(names[i])
 		case ok && d.fingerprint().lastColumn > old.lastColumn:
 			s.copies.Extended(names[i])
@@ -135,11 +190,15 @@ func (s *source) refreshPiece(ctx context.Context, job *refresh.Job) (*piece, er
 		return nil, err
 	}
 	p.order, p.key, p.chunk.Shape = r.key, r.key, p.table.Table
+	if p.chunk.Excluded = !s.wanted.has(job.Schema, job.Table); p.chunk.Excluded {
+		return p, nil
+	}
 	// A query without rows does not say what it has seen.
 	var visible string
-	var hidden bool
+	var hidden, unlogged bool
 	err = s.db.QueryRow(ctx, `SELECT txid_current_snapshot()::text,
-		coalesce(row_security_active(to_regclass($1)), false)`, r.quoted()).Scan(&visible, &hidden)
+		coalesce(row_security_active(to_regclass($1)), false), EXISTS (`+unloggedParts("to_regclass($1)")+`)`,
+		r.quoted()).Scan(&visible, &hidden, &unlogged)
 	if err == nil {
 		_, err = s.upToDate(visible)
 	}
@@ -154,6 +213,9 @@ func (s *source) refreshPiece(ctx context.Context, job *refresh.Job) (*piece, er
 		return p, nil
 	case job.Probe:
 		query = selectAll(&r, ", txid_current_snapshot()::text") + " LIMIT 1"
+	case unlogged:
+		p.chunk.Unreadable = errors.New("it or a partition is unlogged or foreign, so the WAL lacks its changes")
+		return p, nil
 	case len(r.key) == 0:
 		p.chunk.Unreadable = refresh.ErrNoKey
 		return p, nil

@@ -45,6 +45,7 @@ type source struct {
 
 	copies       *refresh.Tracker
 	sent         map[tableName][]column // the columns of the last events, for tables with a copy
+	truncatedBy  map[uint32]uint32      // the last transaction that has truncated a table with a copy, by OID
 	publication  publication
 	definitions  definitions
 	lineage      lineage
@@ -90,6 +91,7 @@ func (s *source) configure() (err error) {
 		return err
 	}
 	s.forms, s.copies = newForms(config), refresh.New(s.task, s.run)
+	s.truncatedBy = map[uint32]uint32{}
 	s.messages, err = debezium.NewFilter(config, "message.prefix")
 	return err
 }

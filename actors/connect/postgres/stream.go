@@ -21,6 +21,7 @@ import (
 
 // stream is the log as the server decodes it, over one connection.
 type stream struct {
+	root   *table // the partitioned table that the last message has described
 	conn   *connection
 	reader changeReader
 	tables map[uint32]*table // by the numbers that changes name them with; nil: not wanted
@@ -152,6 +153,7 @@ var ops = map[byte]string{'I': debezium.OpCreate, 'U': debezium.OpUpdate, 'D': d
 // message takes one of pgoutput's.
 func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) error {
 	if op := ops[data[0]]; op != "" {
+		s.stream.root = nil
 		done := s.done(lsn, op)
 		if s.stream.passed {
 			return nil
@@ -165,7 +167,7 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 			return nil
 		}
 		if t.deferrable {
-			if err := s.stream.arrivals.check(t, &c.Change); err != nil {
+			if err := s.checkDeferred(t, &c.Change); err != nil {
 				return err
 			}
 		}
@@ -205,8 +207,11 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 	case *pglogrepl.CommitMessage:
 		s.endTransaction(m)
 	case *pglogrepl.RelationMessage:
-		s.stream.tables[m.RelationID], err = s.relate(ctx, m)
+		if s.stream.tables[m.RelationID], err = s.relate(ctx, m); err == nil {
+			err = s.followRelation(ctx, m.RelationID, s.stream.tables[m.RelationID])
+		}
 	case *pglogrepl.TruncateMessage:
+		s.stream.root = nil
 		if done := s.done(lsn, debezium.OpTruncate); !s.stream.passed {
 			err = s.truncate(m, done)
 		}

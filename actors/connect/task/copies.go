@@ -19,6 +19,7 @@ func copiesOf(s Spec) func(context.Context, []string) (map[string]connect.Copy, 
 			return nil, err
 		}
 		unchanged := !slices.ContainsFunc(steps, step.changesRows)
+		dropsDeletes := slices.ContainsFunc(steps, step.dropsDeletes)
 		byTarget := map[string][]string{}
 		for _, topic := range topics {
 			target, err := route(steps, topic)
@@ -31,6 +32,7 @@ func copiesOf(s Spec) func(context.Context, []string) (map[string]connect.Copy, 
 		copies := map[string]connect.Copy{}
 		for target, c := range found {
 			c.Unchanged, c.Alone = unchanged, len(byTarget[target]) == 1
+			c.DropsDeletes = dropsDeletes
 			for _, topic := range byTarget[target] {
 				copies[topic] = c
 			}

@@ -21,6 +21,17 @@ func (s step) changesRows() bool {
 	return !slices.Contains(routers, s.name()) && !slices.Contains(rowKeepers, s.name())
 }
 
+// dropsDeletes reports whether a step is an ExtractNewRecordState that lets nothing of a delete pass.
+func (s step) dropsDeletes() bool {
+	if s.name() != "ExtractNewRecordState" {
+		return false
+	}
+	event := map[string]any{"op": "d", "before": map[string]any{}, "after": nil}
+	_, keepsEvent, err := s.apply(connect.Record{Value: connect.Data{Value: event}})
+	_, keepsTombstone, _ := s.apply(connect.Record{}) // which cannot fail
+	return err == nil && !keepsEvent && !keepsTombstone
+}
+
 // route returns a topic after the transforms that rename it whatever its records are.
 func route(steps []step, topic string) (_ string, err error) {
 	r := connect.Record{Topic: topic, Value: connect.Data{Value: ""}}

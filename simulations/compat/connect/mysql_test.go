@@ -97,6 +97,7 @@ func TestMySQL(t *testing.T) {
 
 // mysqlDifferences are differences for mysqlDir.
 var mysqlDifferences = map[string]map[string]string{
+	"ddl":   {copyHeader: copyHeaderReason},
 	"times": {"ts6": "a snapshot has as many digits as a change, so that it is the same key; Debezium leaves out zeros at the end there"},
 }
 

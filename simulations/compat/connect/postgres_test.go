@@ -196,12 +196,18 @@ func awaitReader(t *testing.T, db *process.Postgres, slot string) {
 	t.Fatal("nobody reads the log")
 }
 
+const (
+	copyHeader       = "__troupe.copy"
+	copyHeaderReason = "once rows have changed without events, this header tells an Iceberg table that it is incomplete"
+)
+
 // differences are what Debezium does otherwise and is not compared, by scripts: topics, or fields of rows, and why they are better as they are here than as Debezium has them.
 var differences = map[string]map[string]string{
 	"arrays": {
 		"two": "an array of two dimensions has its elements in one row, not a null for each row",
 		"bi":  "an array of bits is left out like others without a form of their own; Debezium has one null",
 	},
+	"columns":      {copyHeader: copyHeaderReason},
 	"ddl":          {"la": "elements of an array of an enumerated type may be null, and its values are those of the type now"},
 	"others_false": {"ma": "elements of an array of an enumerated type may be null; Debezium then has null for the whole array"},
 	"others_true":  {"ma": "as above", "pa": "elements of an array of bytes may be null"},

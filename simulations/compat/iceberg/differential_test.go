@@ -125,6 +125,8 @@ type sequence struct {
 	*script
 	topic string
 	steps int
+	// beyondRepair says that the source can no longer be followed.
+	beyondRepair bool
 }
 
 type batch struct {
@@ -134,29 +136,64 @@ type batch struct {
 	random            *rand.Rand
 	broker            *process.Cluster
 	worker, warehouse string
+	registry          string
+	topics            *kadm.Client
 	sequences         []*sequence
 }
 
-func newBatch(t *testing.T, src source, r *reader, first, count uint64) *batch {
-	b := &batch{source: src, t: t, reader: r, random: rand.New(rand.NewPCG(first, 1))}
+// startBatch starts the broker.
+func startBatch(t *testing.T, src source, r *reader, seed uint64) *batch {
+	b := &batch{source: src, t: t, reader: r, random: rand.New(rand.NewPCG(seed, 1))}
 	b.worker, b.warehouse = testkit.Address(t), "file://"+t.TempDir()
-	registry := "http://" + testkit.Address(t)
+	b.registry = "http://" + testkit.Address(t)
 	b.broker = start(t, settings{
 		"iceberg.storage.url": b.warehouse, "connect.enable": "true", "connect.listeners": "http://" + b.worker,
-		"schema.registry.listeners": registry, "group.initial.rebalance.delay.ms": "0", "log.durability": "os",
+		"schema.registry.listeners": b.registry, "group.initial.rebalance.delay.ms": "0", "log.durability": "os",
 		"log.iceberg.commit.interval.ms": "300", "offsets.topic.num.partitions": "1",
 		"transaction.state.log.num.partitions": "1", "connect.offset.storage.partitions": "1",
 		"connect.exactly.once.source.support": pick(b.random, []string{"enabled", "enabled", "disabled"}),
 		"connect.offset.flush.interval.ms":    "500",
 	}, process.Troupe(troupe(t), testkit.Address(t), ""))
-	topics := kadm.NewClient(dial(t, b.broker.Addrs()))
+	b.topics = kadm.NewClient(dial(t, b.broker.Addrs()))
 	testkit.Eventually(t, func() error { // much DDL is incompatible for a registry
 		body := strings.NewReader(`{"compatibility":"NONE"}`)
-		request, err := http.NewRequest(http.MethodPut, registry+"/config", body)
+		request, err := http.NewRequest(http.MethodPut, b.registry+"/config", body)
 		must(t, err)
 		_, err = send(request)
 		return err
 	})
+	return b
+}
+
+func (b *batch) createTopic(name string, partitions int32, more settings) {
+	config := map[string]*string{}
+	for key, value := range with(settings{"iceberg.enable": "true", "iceberg.mode": "upsert"}, more) {
+		config[key] = &value
+	}
+	testkit.Eventually(b.t, func() error {
+		_, err := b.topics.CreateTopic(b.t.Context(), partitions, 1, config, name)
+		return err
+	})
+}
+
+// capture creates or changes a connector, whose topic.prefix is its name.
+func (b *batch) capture(name string, tables []string, more settings) {
+	config := with(with(b.connector, more), settings{
+		"topic.prefix": name, "table.include.list": strings.Join(tables, ","), "database.hostname": "127.0.0.1",
+		"poll.interval.ms": "50",
+	})
+	if b.postgres {
+		config["slot.name"] = name
+	}
+	if config["value.converter"] == avroConverter {
+		config["key.converter.schema.registry.url"] = b.registry
+		config["value.converter.schema.registry.url"] = b.registry
+	}
+	putConnector(b.t, b.worker, name, config)
+}
+
+func newBatch(t *testing.T, src source, r *reader, first, count uint64) *batch {
+	b := startBatch(t, src, r, first)
 	tables := map[string][]string{}
 	for seed := first; seed < first+count; seed++ {
 		s := &sequence{script: &script{dialect: src.dialect, random: rand.New(rand.NewPCG(seed, 2))}}
@@ -169,30 +206,12 @@ func newBatch(t *testing.T, src source, r *reader, first, count uint64) *batch {
 		tables[pipeline] = append(tables[pipeline], src.schema+"."+s.table)
 		b.exec(s, s.create())
 		b.exec(s, s.insert(20))
-		config := map[string]*string{
-			"iceberg.enable": new("true"), "iceberg.mode": new("upsert"),
-			"iceberg.dropped.columns": new(pick(s.random, []string{"keep", "drop"})),
-		}
-		partitions := pick(s.random, []int32{1, 3})
-		testkit.Eventually(t, func() error {
-			_, err := topics.CreateTopic(t.Context(), partitions, 1, config, s.topic)
-			return err
-		})
+		config := settings{"iceberg.dropped.columns": pick(s.random, []string{"keep", "drop"})}
+		b.createTopic(s.topic, pick(s.random, []int32{1, 3}), config)
 		b.sequences = append(b.sequences, s)
 	}
 	for name, list := range tables {
-		config := with(with(src.connector, pipelines[name]), settings{
-			"topic.prefix": name, "table.include.list": strings.Join(list, ","), "database.hostname": "127.0.0.1",
-			"poll.interval.ms": "50",
-		})
-		if src.postgres {
-			config["slot.name"] = name
-		}
-		if name == "routed" {
-			config["key.converter.schema.registry.url"] = registry
-			config["value.converter.schema.registry.url"] = registry
-		}
-		putConnector(t, b.worker, name, config)
+		b.capture(name, list, pipelines[name])
 	}
 	return b
 }
@@ -215,7 +234,7 @@ func (b *batch) exec(s *sequence, next step) {
 
 func (b *batch) run(ended map[string]int) {
 	b.t.Cleanup(b.dropAll)
-	b.await(func(*sequence, admin.IcebergTable) {})
+	b.settle()
 	for open := slices.Clone(b.sequences); len(open) > 0; {
 		s := pick(b.random, open)
 		b.exec(s, s.next())
@@ -293,9 +312,9 @@ func (b *batch) await(done func(*sequence, admin.IcebergTable)) {
 
 func (b *batch) compare(s *sequence, status admin.IcebergTable) error {
 	switch {
-	case status.State == "incomplete" && (s.dropped || s.key == ""):
+	case status.State == "incomplete" && (s.dropped || s.beyondRepair || s.key == ""):
 		return nil
-	case status.State != "running" || s.dropped:
+	case status.State != "running" || s.dropped || s.beyondRepair:
 		return fmt.Errorf("the table is %s: %s", status.State, status.Problem)
 	}
 	var got []row

@@ -94,7 +94,11 @@ func (s *script) newColumn() (column, bool) {
 }
 
 func (s *script) alter(format string, args ...any) string {
-	return "ALTER TABLE " + s.table + " " + fmt.Sprintf(format, args...)
+	form := "ALTER TABLE %s %s"
+	if !s.postgres {
+		form = pick(s.random, []string{form, form, "/*!40000 ALTER TABLE %s %s */", "ALTER /* tool */ TABLE %s %s"})
+	}
+	return fmt.Sprintf(form, s.table, fmt.Sprintf(format, args...))
 }
 
 func (s *script) create() step {
@@ -187,11 +191,11 @@ func (s *script) define() step {
 	added, free := s.newColumn()
 	add := func() { s.columns = append(s.columns, added) }
 	addition := s.alter("ADD COLUMN %s %s", added.name, s.types[added.kind].name)
-	dropKey, required := s.alter("DROP PRIMARY KEY"), s.alter("MODIFY %s %s NOT NULL", c.name, s.types[c.kind].name)
-	keyless, widen := []string{dropKey}, s.alter("MODIFY id bigint NOT NULL")
+	dropKey, required := "DROP PRIMARY KEY", s.alter("MODIFY %s %s NOT NULL", c.name, s.types[c.kind].name)
+	keyless, widen := []string{s.alter("%s", dropKey)}, s.alter("MODIFY id bigint NOT NULL")
 	if s.postgres {
-		dropKey, required = s.alter("DROP CONSTRAINT %s_pkey", s.table), s.alter("ALTER %s SET NOT NULL", c.name)
-		keyless = []string{s.alter("REPLICA IDENTITY FULL"), dropKey}
+		dropKey, required = "DROP CONSTRAINT "+s.table+"_pkey", s.alter("ALTER %s SET NOT NULL", c.name)
+		keyless = []string{s.alter("REPLICA IDENTITY FULL"), s.alter("%s", dropKey)}
 		widen = s.alter("ALTER id TYPE bigint USING id + 1")
 	}
 	key := pick(s.random, []string{"id", "code", "code, id"})
@@ -202,12 +206,16 @@ func (s *script) define() step {
 		{statements: []string{"TRUNCATE TABLE " + s.table}},
 		{statements: []string{widen}},
 		{statements: []string{fillNulls, required}},
-		{[]string{dropKey + ", ADD PRIMARY KEY (" + key + ")"}, func() { s.key = key }},
+		{[]string{s.alter("%s, ADD PRIMARY KEY (%s)", dropKey, key)}, func() { s.key = key }},
 		pick(s.random, []step{
 			{keyless, func() { s.key = "" }},
 			{[]string{"DROP TABLE " + s.table}, func() { s.dropped = true }},
 			{statements: []string{s.alter("ADD UNIQUE (code)")}},
 		}),
+	}
+	if s.postgres {
+		load := []string{s.alter("SET UNLOGGED"), "DELETE FROM " + s.table + " WHERE id % 3 = 0", s.alter("SET LOGGED")}
+		steps = append(steps, step{statements: load})
 	}
 	if len(s.columns) > 1 {
 		drop := func() { s.columns = slices.Delete(s.columns, at, at+1) }

@@ -210,13 +210,13 @@ func (v *verifyRun) underLoad(run func()) {
 	run()
 }
 
-// changeUnseen runs statements for which the connector gets no events. In PostgreSQL the publication is turned off
-// within their transaction.
+// changeUnseen runs statements for which the connector gets no events. In PostgreSQL the catalog calls the table
+// unlogged within their transaction, since the connector notices any DDL that would do that.
 func (v *verifyRun) changeUnseen(statements ...string) {
 	if v.postgres {
-		publish := "UPDATE pg_publication SET pubinsert = %t, pubupdate = %[1]t, pubdelete = %[1]t"
-		statements = slices.Concat([]string{"BEGIN", fmt.Sprintf(publish, false)}, statements,
-			[]string{fmt.Sprintf(publish, true), "COMMIT"})
+		persistence := "UPDATE pg_class SET relpersistence = '%c' WHERE relname = 'items'"
+		statements = slices.Concat([]string{"BEGIN", fmt.Sprintf(persistence, 'u')}, statements,
+			[]string{fmt.Sprintf(persistence, 'p'), "COMMIT"})
 	} else {
 		statements = slices.Concat([]string{"SET sql_log_bin = 0"}, statements, []string{"SET sql_log_bin = 1"})
 	}

@@ -6,7 +6,7 @@
 // generation, and then sends every row of a table. Once it has ended, a row whose last event has an epoch below the
 // generation is no longer in the database. This needs no order among partitions. TRUNCATE is a refresh without rows.
 //
-//	__troupe.copy: v1 SOURCE EPOCH PHASE GENERATION [alone] [void]
+//	__troupe.copy: v1 SOURCE EPOCH PHASE GENERATION [alone] [void] [keeps]
 //	__troupe.text.FIELD: the database's text of a value that the event cannot hold
 package copymark
 
@@ -44,6 +44,8 @@ type Mark struct {
 	Void bool
 	// Alone says that the connector routes no other table to the record's topic.
 	Alone bool
+	// Keeps says that the connector drops deletes, so that a refresh must not remove rows either.
+	Keeps bool
 }
 
 // SourceOf identifies a table by its topic before any routing, which may merge several tables.
@@ -57,6 +59,9 @@ func (m Mark) String() string {
 	if m.Void {
 		text += " void"
 	}
+	if m.Keeps {
+		text += " keeps"
+	}
 	return text
 }
 
@@ -68,6 +73,7 @@ func Parse(text string) Mark {
 	}
 	m := Mark{Source: words[1], Phase: Phase(words[3])}
 	m.Alone, m.Void = slices.Contains(words[5:], "alone"), slices.Contains(words[5:], "void")
+	m.Keeps = slices.Contains(words[5:], "keeps")
 	m.Epoch, _ = strconv.ParseInt(words[2], 10, 62) // String reveals an error
 	m.Generation, _ = strconv.ParseInt(words[4], 10, 62)
 	known := m.Phase == Steady || m.Phase == Stale || m.Phase == Reading || m.Phase == Ended

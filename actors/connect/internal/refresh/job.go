@@ -30,6 +30,8 @@ type Chunk struct {
 	Last []string // the key of the last row, if more may follow
 	// Unreadable says why the database will not return the rows.
 	Unreadable error
+	// Excluded says that the settings forbid events of a table that exists.
+	Excluded bool
 }
 
 // ErrNoKey is a cause for Chunk.Unreadable.
@@ -112,7 +114,7 @@ func (t *Tracker) jobOf(topic string, tb *table, now time.Time) *Job {
 	if tb.copy == nil || !open && !tb.announce {
 		return nil
 	}
-	allowed := open && t.task.Config.Text(debezium.RefreshMode) != "never" && t.readsRows(tb.name)
+	allowed := open && tb.captured && t.task.Config.Text(debezium.RefreshMode) != "never" && t.readsRows(tb.name)
 	blocked := now.Before(tb.blockedUntil)
 	switch {
 	case allowed && !blocked && (e.Phase == copymark.Reading || tb.mayBegin(now)):
@@ -134,14 +136,18 @@ func (t *Tracker) Done(out []connect.Record, job *Job, c Chunk) []connect.Record
 	rows := slices.DeleteFunc(c.Rows, func(r connect.Record) bool { return r.Topic == "" })
 	switch {
 	case c.Unreadable != nil:
+		// No row can carry the mark. Should the delete hit one after all, the refresh that is due sends it again.
+		if phase := t.Tables[job.topic].Phase; job.Probe && phase == copymark.Stale {
+			if deletes := t.deleteOfNothing(tb); debezium.MakeUnlikely(deletes) {
+				out = t.addVoid(out, deletes)
+			}
+		}
 		t.unreadable(tb, job, c.Unreadable)
 		return out
-	case c.Shape == nil || !tb.captured:
+	case c.Shape == nil || c.Excluded:
 		tb.blockedUntil = time.Now().Add(blockedPause)
-		if tb.announce && c.Shape == nil && tb.shape == nil {
-			out = t.voidOfKey(out, tb)
-		} else if tb.announce && c.Shape == nil {
-			out = t.void(out, tb.shape)
+		if tb.announce && c.Shape == nil {
+			out = t.addVoid(out, t.deleteOfNothing(tb))
 		}
 		t.dirty = t.dirty || tb.announce
 		tb.announce = false
@@ -204,6 +210,11 @@ func (t *Tracker) unreadable(tb *table, job *Job, cause error) {
 		tb.blockedUntil = now.Add(blockedPause)
 		connect.Warn(t.task.Log, "the Iceberg copy of %s is incomplete, and the table cannot be read again: %v",
 			tb.name, cause)
+	}
+	if t.Tables[job.topic].Phase == unproven { // nothing will prove it
+		blockedUntil := tb.blockedUntil
+		t.stale(job.topic)
+		tb.blockedUntil = blockedUntil
 	}
 	tb.announce = tb.announce && !job.Probe
 }

@@ -61,12 +61,15 @@ func (t *Tracker) loadKeys() {
 	}
 }
 
-// voidOfKey is void for a table of which only the key is known.
-func (t *Tracker) voidOfKey(out []connect.Record, tb *table) []connect.Record {
+// deleteOfNothing returns that of a table's last shape, or else of its stored key.
+func (t *Tracker) deleteOfNothing(tb *table) []connect.Record {
+	if tb.shape != nil {
+		return t.run.DeleteOfNothing(tb.shape)
+	}
 	stored, err := keyConverter().Read("", []byte(tb.key))
 	key, ok := stored.Value.(*connect.Struct)
 	if err != nil || !ok {
-		return out
+		return nil
 	}
-	return t.addVoid(out, t.run.DeleteOfKey(tb.name.Schema, tb.name.Table, key))
+	return t.run.DeleteOfKey(tb.name.Schema, tb.name.Table, key)
 }

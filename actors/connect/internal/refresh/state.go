@@ -35,6 +35,8 @@ type state struct {
 	Tables   map[string]entry `json:"tables,omitempty"` // by topic
 	// Captured has copymark.SourceOf the captured tables, with a space after each. It is empty if they are not known.
 	Captured string `json:"captured,omitempty"`
+	// Settings is the checksum of those that decide what the events have, or 0: see settings.go.
+	Settings uint32 `json:"settings,omitempty"`
 	// Keys has the tables with a copy, by their key: see keys.go.
 	Keys map[string][]Name `json:"keys,omitempty"`
 }

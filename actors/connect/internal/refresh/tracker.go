@@ -108,6 +108,7 @@ func (t *Tracker) set(topic string, e entry) {
 // Capture takes the tables that the connector captures now.
 func (t *Tracker) Capture(ctx context.Context, names []Name) {
 	if t.off {
+		t.followSettings()
 		return
 	}
 	now := map[string]Name{}
@@ -135,6 +136,7 @@ func (t *Tracker) Capture(ctx context.Context, names []Name) {
 	}
 	t.dirty = t.dirty || t.Captured != before
 	t.Look(ctx)
+	t.followSettings()
 }
 
 // Described takes the form that the events of a table have from now on.
@@ -175,6 +177,15 @@ func (t *Tracker) Changed(name Name) { t.stale(t.topicOf(name)) }
 
 // Doubt is Changed for a change that probably had no effect on rows. Only a table with a copy is affected.
 func (t *Tracker) Doubt(name Name) { t.doubt(t.topicOf(name)) }
+
+// Suspect is Changed for a table with a copy, and Doubt for others.
+func (t *Tracker) Suspect(name Name) {
+	if t.HasCopy(name) {
+		t.Changed(name)
+	} else {
+		t.Doubt(name)
+	}
+}
 
 // Extended says that a table has a new column that is null in all rows.
 func (t *Tracker) Extended(name Name) {
@@ -295,7 +306,7 @@ func (t *Tracker) header(topic string, void bool) []connect.Header {
 		}
 	}
 	if c := t.copyOf(topic); c != nil {
-		m.Alone = c.Alone
+		m.Alone, m.Keeps = c.Alone, c.DropsDeletes
 	}
 	text := connect.Data{Schema: connect.StringSchema, Value: m.String()}
 	return []connect.Header{{Key: copymark.Header, Value: text}}

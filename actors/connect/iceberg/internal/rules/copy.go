@@ -44,6 +44,8 @@ type Source struct {
 	Before int64 `json:"before,omitempty"`
 	// Connector is the topic.prefix of the connector, if it routes no other table to the topic.
 	Connector string `json:"connector,omitempty"`
+	// Keeps is that of the mark with the highest epoch.
+	Keeps bool `json:"keeps,omitempty"`
 }
 
 // Fault is a reason why the table may differ from its source.
@@ -93,6 +95,16 @@ func (c *Copy) Current() int64 {
 
 // Incomplete reports whether the table may differ from its source. c may be nil.
 func (c *Copy) Incomplete() bool { return c != nil && c.Database && len(c.Faults) > 0 }
+
+// KeepsDeleted reports whether the connector of a source drops its deletes.
+func (c *Copy) KeepsDeleted() bool {
+	for _, s := range c.Sources {
+		if s.Keeps {
+			return true
+		}
+	}
+	return false
+}
 
 // Request returns the lowest generation that would repair the table, or 0 if it needs none. c may be nil.
 func (c *Copy) Request() (generation int64) {
@@ -171,6 +183,9 @@ func (c *Copy) Observe(m copymark.Mark, connector string, sequence, now int64) {
 	if m.Phase == copymark.Ended && m.Generation > s.Ended {
 		s.Ended, s.Connector = m.Generation, connector
 	}
+	if m.Epoch >= c.Epoch {
+		s.Keeps = m.Keeps
+	}
 	c.Sources[m.Source], c.Epoch = s, max(c.Epoch, m.Epoch)
 }
 
@@ -183,6 +198,7 @@ type Sweep struct {
 	// Idle says that no row can be that old.
 	Idle bool
 
+	keeps     bool // the source's deleted rows are meant to stay
 	sole      bool // all rows are of the source
 	connector string
 }
@@ -195,7 +211,9 @@ func (c *Copy) Sweeps(topic string) (sweeps []Sweep) {
 			continue
 		}
 		s := Sweep{Source: id, Generation: source.Ended, Idle: c.Oldest == nil || *c.Oldest >= source.Ended}
-		if len(c.Sources) == 1 {
+		if source.Keeps {
+			s.Idle, s.keeps = true, true
+		} else if len(c.Sources) == 1 {
 			s.sole, s.connector = id == copymark.SourceOf(topic), source.Connector
 		}
 		if s.sole && source.Opened == source.Ended {
@@ -209,6 +227,9 @@ func (c *Copy) Sweeps(topic string) (sweeps []Sweep) {
 // Judge reports whether a row with a mark, which may be zero, is stale. A row is unknown if it may be of another table
 // that is routed to the topic. connector is the topic.prefix in its headers.
 func (s Sweep) Judge(m copymark.Mark, connector string) (stale, unknown bool) {
+	if s.keeps {
+		return false, false
+	}
 	if m.Source != "" {
 		return m.Source == s.Source && m.Epoch < s.Generation, false
 	}
@@ -231,10 +252,10 @@ func (c *Copy) Swept(s Sweep, unknown bool, now int64) {
 	if unknown {
 		const reason = "several tables may be routed to the topic, and older rows do not say which one they are of"
 		c.Add(Fault{Reason: reason, Epoch: s.Generation, Time: now, Source: s.Source, Manual: true})
-	} else if len(c.Sources) == 1 && c.Oldest != nil {
+	} else if len(c.Sources) == 1 && c.Oldest != nil && !s.keeps {
 		c.Oldest = new(max(*c.Oldest, s.Generation))
 	}
-	c.Clean = len(c.Faults) == 0 && len(c.Sources) == 1
+	c.Clean = len(c.Faults) == 0 && len(c.Sources) == 1 && !s.keeps
 }
 
 // ObserveSnapshot takes an event without a mark. first says that it begins a snapshot, and read that it is of one.

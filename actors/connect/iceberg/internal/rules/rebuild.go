@@ -105,5 +105,5 @@ func (r Rebuild) Restores(old *Copy) bool {
 			return false
 		}
 	}
-	return r.isRefreshed(c) && !c.Incomplete()
+	return r.isRefreshed(c) && !c.Incomplete() && !old.Clone().KeepsDeleted()
 }
