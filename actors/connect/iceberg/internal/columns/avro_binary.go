@@ -125,7 +125,7 @@ var avroScalars = map[string]avroRead{
 		}
 		return int32(n)
 	},
-	"long":   func(in *avroInput) any { return box(&in.longs, in.long()) },
+	"long":   func(in *avroInput) any { return in.long() },
 	"float":  func(in *avroInput) any { return math.Float32frombits(binary.LittleEndian.Uint32(in.fixed(4))) },
 	"double": func(in *avroInput) any { return math.Float64frombits(binary.LittleEndian.Uint64(in.fixed(8))) },
 	"bytes":  func(in *avroInput) any { return in.copy(in.long()) },
@@ -134,7 +134,7 @@ var avroScalars = map[string]avroRead{
 
 func readString(in *avroInput) any {
 	from, to := in.take(in.long())
-	return box(&in.strings, in.text[from:to])
+	return in.text[from:to]
 }
 
 func readRecord(fields []avroRead) avroRead {
