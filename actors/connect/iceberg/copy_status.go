@@ -88,7 +88,8 @@ func (u *upserts) reportCopy() {
 	if u.reported != "" {
 		connect.Resolve(u.task.Log, u.reported)
 	}
-	if u.reported = text; text != "" {
+	u.reported = text
+	if text != "" {
 		connect.Warn(u.task.Log, "%s", text)
 	}
 }

@@ -121,7 +121,8 @@ func TestDeletedRowsLeaveAllFilesInTime(t *testing.T) {
 			w.expect(append(want, "person")...)
 			w.hourly(24, func(int) {})
 			settled := w.table().LastSequence
-			if w.hourly(12, func(int) {}); !c.busy && w.table().LastSequence != settled {
+			w.hourly(12, func(int) {})
+			if !c.busy && w.table().LastSequence != settled {
 				t.Error("an idle table gets ever more snapshots")
 			}
 		})
@@ -190,7 +191,8 @@ func TestErasureSplitsAFileAboveTheTarget(t *testing.T) {
 	w.expect(want[1:]...)
 	var rows int64
 	for _, f := range w.table().Data {
-		if rows += f.Records; f.Size > 2_500_000 {
+		rows += f.Records
+		if f.Size > 2_500_000 {
 			t.Errorf("a file has %d bytes", f.Size)
 		}
 	}

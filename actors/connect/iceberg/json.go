@@ -88,7 +88,8 @@ func (w *writer) jsonValue(ctx context.Context, source *connect.Record, r *colum
 	}
 	embeds := !text.framed && isConnectEnvelope(doc)
 	if !text.framed && !embeds {
-		if text.schema, err = v.topicSchema(ctx, schemaAgeMax); err != nil {
+		text.schema, err = v.topicSchema(ctx, schemaAgeMax)
+		if err != nil {
 			return value{}, err
 		}
 	}
@@ -146,7 +147,8 @@ func (v *values) decodePlain(ctx context.Context, b []byte, without error) (deco
 		} else if s == nil {
 			continue
 		}
-		if decoded.shape, decoded.data, without = s.decode(b); without == nil {
+		decoded.shape, decoded.data, without = s.decode(b)
+		if without == nil {
 			break
 		}
 	}
@@ -170,7 +172,8 @@ func (w *writer) validValue(ctx context.Context, r *columns.Row) (value, error) 
 		return value{}, errNotValid
 	}
 	if !text.framed {
-		if text.schema, err = v.topicSchema(ctx, schemaAgeMin); err != nil {
+		text.schema, err = v.topicSchema(ctx, schemaAgeMin)
+		if err != nil {
 			return value{}, err
 		}
 	}

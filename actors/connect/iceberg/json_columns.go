@@ -95,7 +95,8 @@ func (w *writer) rowValue(ctx context.Context, r *columns.Row, text jsonText, ro
 // addColumns is for a row with values that have no column.
 func (w *writer) addColumns(ctx context.Context, r *columns.Row, text jsonText, row rowDocument) (err error) {
 	if !text.framed && !row.wrapped { // the producer may have a newer version
-		if text.schema, err = w.values.topicSchema(ctx, schemaAgeMin); err != nil {
+		text.schema, err = w.values.topicSchema(ctx, schemaAgeMin)
+		if err != nil {
 			return err
 		} else if err := w.declare(ctx, text.schema); err != nil {
 			return err

@@ -192,7 +192,8 @@ func drawJSON(t *rapid.T, kind, depth int) string {
 	}
 	parts := make([]string, rapid.IntRange(0, 4).Draw(t, "size"))
 	for i := range parts {
-		if parts[i] = drawJSON(t, rapid.IntRange(0, 4).Draw(t, "kind"), depth-1); kind == 0 {
+		parts[i] = drawJSON(t, rapid.IntRange(0, 4).Draw(t, "kind"), depth-1)
+		if kind == 0 {
 			parts[i] = `"` + rapid.SampledFrom(hardKeys).Draw(t, "key") + `": ` + parts[i]
 		}
 	}

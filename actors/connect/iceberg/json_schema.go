@@ -39,7 +39,8 @@ type jsonSchema struct {
 
 func newJSONSchema(registered *codec.Schema, isTimeColumn func(path string) bool) *jsonSchema {
 	s := &jsonSchema{registered: registered}
-	if s.model, s.err = registered.JSONModel(registered.References); s.err != nil {
+	s.model, s.err = registered.JSONModel(registered.References)
+	if s.err != nil {
 		s.model = nil
 		return s
 	}

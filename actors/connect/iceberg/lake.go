@@ -114,7 +114,8 @@ func (l *Lake) useREST(s connect.Config, store objectstore.Config) (err error) {
 	l.vendor = catalog.VendorOf(rest.URL, rest.Warehouse, s.Text("iceberg.rest.sigv4.service"))
 	l.catalog, rest.Vendor = rest, l.vendor
 	if s.Text(storageURL) != "" {
-		if rest.Storage, err = storageOf(s, store); err != nil {
+		rest.Storage, err = storageOf(s, store)
+		if err != nil {
 			return err
 		}
 	}

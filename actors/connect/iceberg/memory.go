@@ -184,7 +184,8 @@ func (s *TableSink) relieve(ctx context.Context) error {
 		}
 		before := s.held
 		err := largest.shrink(ctx)
-		if s.settle(largest); err != nil || s.held >= before {
+		s.settle(largest)
+		if err != nil || s.held >= before {
 			return err
 		}
 	}

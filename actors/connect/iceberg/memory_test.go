@@ -43,7 +43,8 @@ func TestManyTopicsOfASinkShareTheBudget(t *testing.T) {
 				t.Errorf("%s: %s has %d rows in %d files", mode, p.Topic, s.Rows, s.Files)
 			}
 		}
-		if sink.Stop(); m.batches.Load() != 0 || m.caches.Load() != 0 {
+		sink.Stop()
+		if m.batches.Load() != 0 || m.caches.Load() != 0 {
 			t.Errorf("%s: %d and %d bytes are still charged", mode, m.batches.Load(), m.caches.Load())
 		}
 	}

@@ -64,7 +64,8 @@ func (w *writer) beginRebuild(ctx context.Context) error {
 	r := &rebuild{before: rules.LastCheckpoint(v.Metadata), goalAt: now()}
 	r.drafts = drafts{Catalog: w.lake.catalog, w: w, found: v.Properties[rules.RebuildKey]}
 	r.see(v)
-	if r.goal, err = w.availableOffsets(ctx); err != nil {
+	r.goal, err = w.availableOffsets(ctx)
+	if err != nil {
 		return err
 	}
 	r.ends, r.state = r.goal, rules.RebuildOf(v.Metadata)

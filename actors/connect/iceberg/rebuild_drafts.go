@@ -66,7 +66,8 @@ func (d *drafts) Create(ctx context.Context, name catalog.Name, schema format.Sc
 ) (err error) {
 	next := d.state
 	if name != d.w.name {
-		if next.Letters, err = d.newLetters(ctx, schema, properties); err != nil {
+		next.Letters, err = d.newLetters(ctx, schema, properties)
+		if err != nil {
 			return err
 		}
 		return d.save(ctx, next)

@@ -35,7 +35,8 @@ func (r *rebuild) observe(partition int32, f rules.Fingerprint) {
 
 // refuse returns nil for an empty loss.
 func (r *rebuild) refuse(loss string) error {
-	if r.loss = loss; loss == "" {
+	r.loss = loss
+	if loss == "" {
 		return nil
 	}
 	return &StopError{"the rebuild would lose rows: " + loss,

@@ -61,7 +61,8 @@ func (r *rebuild) report() {
 	if r.warned != "" {
 		connect.Resolve(r.w.task.Log, r.warned)
 	}
-	if r.warned = text; text != "" {
+	r.warned = text
+	if text != "" {
 		connect.Warn(r.w.task.Log, "%s", text)
 	}
 }

@@ -106,7 +106,8 @@ func TestARebuildIsAtomicUnderFaults(t *testing.T) {
 		}
 		names := append(slices.Sorted(maps.Keys(actions)), "rebuild", "write with faults")
 		for _, name := range rapid.SliceOfN(rapid.SampledFrom(names), 5, 9).Draw(t, "actions") {
-			if actions[name](t); s.catalog.calls > 0 {
+			actions[name](t)
+			if s.catalog.calls > 0 {
 				s.catalog.calls = 0
 				verify(false)
 			}

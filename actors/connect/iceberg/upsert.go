@@ -127,7 +127,8 @@ func (u *upserts) decode(ctx context.Context, source *connect.Record, r *columns
 	if debezium {
 		u.observeEnvelope(v, r)
 		after := v.shape.Member("after").Shape
-		if v, err = rowOf(v); u.mark.Void {
+		v, err = rowOf(v)
+		if u.mark.Void {
 			v.shape = after
 		}
 	} else if v.shape != nil && !v.shape.Kind.IsNested() {

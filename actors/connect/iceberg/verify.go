@@ -137,7 +137,8 @@ func (v *verifier) load(ctx context.Context) error {
 		}
 		return nil
 	})
-	if v.table = nil; err == nil {
+	v.table = nil
+	if err == nil {
 		v.table = t
 	} else if !errors.Is(err, catalog.ErrNoTable) {
 		return err
@@ -209,7 +210,8 @@ func (v *verifier) pair() (*pairing, error) {
 func (v *verifier) scanSource(ctx context.Context, visit func(compare.Row) error) error {
 	var p *pairing
 	begin := func(form connect.RowForm) (err error) {
-		if v.form = cmp.Or(v.form, &form); !reflect.DeepEqual(*v.form, form) {
+		v.form = cmp.Or(v.form, &form)
+		if !reflect.DeepEqual(*v.form, form) {
 			return errors.New("the columns of the source table have changed during the comparison")
 		}
 		p, err = v.pair()

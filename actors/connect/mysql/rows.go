@@ -24,7 +24,8 @@ func (r rowReader) rows(ctx context.Context, begin func(connect.RowForm) error, 
 		return err
 	}
 	s.run.ForComparison()
-	if s.db, err = dial(ctx, r.config); err != nil {
+	s.db, err = dial(ctx, r.config)
+	if err != nil {
 		return err
 	}
 	defer s.Stop()
@@ -65,7 +66,8 @@ func (r rowReader) rows(ctx context.Context, begin func(connect.RowForm) error, 
 
 // open describes the table in a transaction that keeps DDL from changing it. It fails if a column is hidden.
 func (r rowReader) open(ctx context.Context, s *source) (t *table, err error) {
-	if s.charsets, err = s.db.charsets(ctx); err != nil {
+	s.charsets, err = s.db.charsets(ctx)
+	if err != nil {
 		return nil, err
 	}
 	for _, statement := range []string{

@@ -186,11 +186,13 @@ func (s *source) refreshPiece(ctx context.Context, job *refresh.Job) (*piece, er
 	if err != nil || len(r.columns) == 0 {
 		return p, err
 	}
-	if p.table, err = s.shape(ctx, r); err != nil {
+	p.table, err = s.shape(ctx, r)
+	if err != nil {
 		return nil, err
 	}
 	p.order, p.key, p.chunk.Shape = r.key, r.key, p.table.Table
-	if p.chunk.Excluded = !s.wanted.has(job.Schema, job.Table); p.chunk.Excluded {
+	p.chunk.Excluded = !s.wanted.has(job.Schema, job.Table)
+	if p.chunk.Excluded {
 		return p, nil
 	}
 	// A query without rows does not say what it has seen.

@@ -55,7 +55,8 @@ func (r rowReader) open(ctx context.Context, s *source) (form connect.RowForm, e
 	if _, err := s.db.Exec(ctx, "SET row_security = off"); err != nil {
 		return form, explain(err)
 	}
-	if s.snapshot, err = newSnapshot(ctx, s.db, []tableName{r.name}); err != nil {
+	s.snapshot, err = newSnapshot(ctx, s.db, []tableName{r.name})
+	if err != nil {
 		return form, err
 	}
 	whole, err := describe(ctx, s.db, r.name.schema, r.name.name)

@@ -39,7 +39,8 @@ func Verify(ctx context.Context, source, sink Spec, o VerifyOptions, report func
 	}
 	v := connect.Verification{Capture: capture, Limit: o.Limit, Report: report}
 	var topics []string
-	if v.Tables, topics, err = chooseTables(&source, &sink, capture.Tables, o.Tables); err != nil {
+	v.Tables, topics, err = chooseTables(&source, &sink, capture.Tables, o.Tables)
+	if err != nil {
 		return err
 	}
 	p := pipeline{source: source, sink: sink, capture: capture, wait: o.Wait}

@@ -74,7 +74,8 @@ func topicRebuild(a *shell.App) *cobra.Command {
 				return t, problem.Usage("troupe topic alter "+args[0], "a rebuild cannot change %s", c.Name)
 			}
 		}
-		if r.client, err = a.Connect(ctx); err != nil {
+		r.client, err = a.Connect(ctx)
+		if err != nil {
 			return t, err
 		}
 		defer r.client.Close()

@@ -41,7 +41,8 @@ func TestARecordStaysUntilItIsCommittedOrItsWaitEnds(t *testing.T) {
 			case 1:
 				saved := h.Save(now)
 				h, _ = newHolds()
-				if known = 0; h.Restore(saved) != nil {
+				known = 0
+				if h.Restore(saved) != nil {
 					t.Fatalf("seed %d: cannot restore %s", seed, saved)
 				}
 			}

@@ -35,7 +35,8 @@ func (c *Comparison) RunScans(ctx context.Context, source, target Scan) error {
 	err := source(ctx, func(row Row) error {
 		b := &buckets[indexOf(row.ID)]
 		b.sum, b.rows = b.sum+binary.LittleEndian.Uint64(row.Digest[:]), b.rows+1
-		if c.Report.Rows++; c.Report.Rows%ChunkRows == 0 {
+		c.Report.Rows++
+		if c.Report.Rows%ChunkRows == 0 {
 			c.Progress()
 		}
 		return nil

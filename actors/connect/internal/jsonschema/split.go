@@ -77,7 +77,10 @@ func (r *reading) splitStruct(s *shape, members object) (value, rest any) {
 		member, present := members[field.Name]
 		if !present {
 			out.Values[i] = field.Schema.Default
-		} else if out.Values[i], rest = r.split(s.children[i], member); rest != nil {
+			continue
+		}
+		out.Values[i], rest = r.split(s.children[i], member)
+		if rest != nil {
 			others[field.Name] = rest
 		}
 	}
@@ -87,7 +90,8 @@ func (r *reading) splitStruct(s *shape, members object) (value, rest any) {
 func (r *reading) splitMap(s *shape, members object) (value, rest any) {
 	all, others := make(object, len(members)), object{}
 	for key, member := range members {
-		if all[key], rest = r.split(s.children[1], member); rest != nil {
+		all[key], rest = r.split(s.children[1], member)
+		if rest != nil {
 			others[key] = rest
 		}
 	}
@@ -97,7 +101,8 @@ func (r *reading) splitMap(s *shape, members object) (value, rest any) {
 func (r *reading) splitArray(s *shape, items []any) (value, rest any) {
 	all, others := make([]any, len(items)), make([]any, len(items))
 	for i, item := range items {
-		if all[i], others[i] = r.split(s.children[0], item); others[i] != nil {
+		all[i], others[i] = r.split(s.children[0], item)
+		if others[i] != nil {
 			rest = others
 		}
 	}

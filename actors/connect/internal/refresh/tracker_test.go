@@ -101,7 +101,8 @@ func (p *pipeline) send(records []connect.Record) {
 // change sets a row, or deletes it if v is 0.
 func (p *pipeline) change(id, v int) {
 	c := &debezium.Change{Op: debezium.OpCreate, After: cells(id, v)}
-	if p.rows[id] = v; v == 0 {
+	p.rows[id] = v
+	if v == 0 {
 		c = &debezium.Change{Op: debezium.OpDelete, Before: cells(id, v)}
 		delete(p.rows, id)
 	}
@@ -243,7 +244,8 @@ func TestTheCopyHearsOfATableThatWasDroppedWhileTheTaskWasStopped(t *testing.T) 
 		if got := out[0].Value.Schema.Name; got != want.Value.Schema.Name { // or transforms would drop it
 			t.Errorf("the first record is a %s", got)
 		}
-		if p.send(out); p.opened <= p.swept || len(p.copied) != 1 || p.Next() != nil {
+		p.send(out)
+		if p.opened <= p.swept || len(p.copied) != 1 || p.Next() != nil {
 			t.Errorf("generation %d of %d, rows %v", p.swept, p.opened, p.copied)
 		}
 	})

@@ -80,17 +80,20 @@ func TestTablesThatHangMakeWay(t *testing.T) {
 	q := newQueue()
 	q.add(readersMax, true, false)
 	healthy := q.add(1, true, false)
-	if q.pass(stallAfter); started(healthy) != 1 {
+	q.pass(stallAfter)
+	if started(healthy) != 1 {
 		t.Fatal("a table waits for those that hang")
 	}
-	if q.pass(time.Hour); q.evicted != 0 {
+	q.pass(time.Hour)
+	if q.evicted != 0 {
 		t.Fatal("a slow table was cancelled although none waits")
 	}
 	q.batches = 80
 	if starved := q.add(1, true, false); started(starved) != 0 {
 		t.Fatal("a table reads although others hold the memory")
 	}
-	if q.pass(time.Second); q.evicted != readersMax+1 {
+	q.pass(time.Second)
+	if q.evicted != readersMax+1 {
 		t.Errorf("%d of the tables that hold the memory were cancelled", q.evicted)
 	}
 }

@@ -71,7 +71,8 @@ func (t *Tables) connect(ctx context.Context) (_ *admin.Client, err error) {
 func (t *Tables) Close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed = true; t.client != nil {
+	t.closed = true
+	if t.client != nil {
 		t.client.Close()
 	}
 }

@@ -80,7 +80,8 @@ func (g *grant) take(o offer, now time.Time) {
 }
 
 func (l *lease) release() {
-	if l.users--; l.users == 0 && l.store != nil {
+	l.users--
+	if l.users == 0 && l.store != nil {
 		l.store.Close()
 	}
 }

@@ -100,7 +100,8 @@ func (a alternatives) kind() format.Kind {
 		}
 		hasProperties = hasProperties || len(m.Properties) > 0
 	}
-	switch all = slices.DeleteFunc(all, func(k format.Kind) bool { return k == "" }); {
+	all = slices.DeleteFunc(all, func(k format.Kind) bool { return k == "" })
+	switch {
 	case len(all) == 0:
 		return time
 	case all[0] == format.String && time != "":
@@ -161,7 +162,8 @@ func (d *declarer) declare(a alternatives, p place) *node {
 
 // declareParts leaves out a type within itself.
 func (d *declarer) declareParts(n *node, a alternatives, p place) {
-	if d.steps += 1 + len(a); !n.Kind.IsNested() || p.depth >= d.depth || d.steps > declareStepsMax {
+	d.steps += 1 + len(a)
+	if !n.Kind.IsNested() || p.depth >= d.depth || d.steps > declareStepsMax {
 		return
 	}
 	if n.Kind != format.Struct && len(n.parts) == 0 {

@@ -132,7 +132,8 @@ func (g *grower) newNode(kind format.Kind, p place, fill func(*node)) *node {
 	if !kind.IsNested() {
 		return n
 	}
-	if fill(n); len(n.parts) == 0 {
+	fill(n)
+	if len(n.parts) == 0 {
 		g.count -= cost
 		return nil
 	}

@@ -66,7 +66,8 @@ func (t *Tree) ReadKey(v jsondoc.Value) Reading {
 }
 
 func (t *Tree) newReader(v jsondoc.Value) reader {
-	if t.rest = t.rest[:0]; cap(t.rest) > restKept {
+	t.rest = t.rest[:0]
+	if cap(t.rest) > restKept {
 		t.rest = nil
 	}
 	return reader{Tree: t, Reading: Reading{Shape: t.Shape()}, cells: t.count + cellsPerByte*len(v.Raw())}
@@ -130,7 +131,8 @@ func (r *reader) member(n *node, key, v jsondoc.Value) (cell any) {
 		return nil
 	}
 	empty := len(r.rest)
-	if cell = r.value(n, v); len(r.rest) == empty {
+	cell = r.value(n, v)
+	if len(r.rest) == empty {
 		r.rest = r.rest[:before]
 	}
 	return cell

@@ -69,7 +69,8 @@ func (u *unknownFields) field(f protoreflect.FieldDescriptor, v protoreflect.Val
 	case f.IsList():
 		elements := make([]any, v.List().Len())
 		for i := range elements {
-			if elements[i] = u.message(v.List().Get(i).Message()); elements[i] != nil {
+			elements[i] = u.message(v.List().Get(i).Message())
+			if elements[i] != nil {
 				rest = elements
 			}
 		}

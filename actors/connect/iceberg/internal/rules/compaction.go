@@ -84,7 +84,8 @@ func sizeOf(files []Candidate) (total int64) {
 func PlanRewrite(files []Candidate, target int64) (groups [][]Candidate) {
 	var bytes int64
 	for i, f := range files[:min(len(files), inputsMax)] {
-		if bytes += f.Size; i > 0 && bytes > target {
+		bytes += f.Size
+		if i > 0 && bytes > target {
 			break
 		}
 		groups = append(groups, files[i:i+1])

@@ -125,7 +125,8 @@ func (t *Table) rewrite(ctx context.Context, inputs []format.File, deleted map[s
 		return nil
 	}
 	for _, f := range inputs {
-		if deleted[f.Path], err = t.Deleted(ctx, f); err != nil {
+		deleted[f.Path], err = t.Deleted(ctx, f)
+		if err != nil {
 			return nil, err
 		} else if err := t.eachRow(ctx, f, layout, deleted[f.Path], write); err != nil {
 			return nil, err
