@@ -54,6 +54,7 @@ func (w *writer) seal(ctx context.Context) error {
 	if err := errors.Join(w.rows.store(ctx), w.dead.rows.store(ctx), w.upserts.findSweepOffsets(ctx)); err != nil {
 		return err
 	}
+	w.noteEarlyTimes()
 	b := rules.Batch{
 		Spans: map[int32]rules.Span{}, Skipped: w.batch.skipped, Warnings: w.batch.warnings,
 		DeadLetters: w.dead.files(), Copy: w.upserts.sealCopy(),
