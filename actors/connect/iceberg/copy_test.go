@@ -45,9 +45,10 @@ func (c *capture) define(columns ...string) {
 // event takes the fields of the row after id. The operation "first" is the first read of a snapshot.
 func (c *capture) event(op string, id int, fields string) *connect.Record {
 	after, snapshot := fmt.Sprintf(`{"id":%d,%s}`, id, fields), "false"
-	if op == "d" {
+	switch op {
+	case "d":
 		after = "null"
-	} else if op == "first" {
+	case "first":
 		op, snapshot = "r", "first"
 	}
 	row := `"type":"struct","optional":true,"fields":[` + c.fields + `]}`

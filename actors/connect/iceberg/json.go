@@ -111,7 +111,8 @@ func (w *writer) schemaValue(ctx context.Context, source *connect.Record, r *col
 	}
 	isEvent := w.upserts != nil && isEnvelope(decoded.shape)
 	// A copy of a database table has its own rules for what does not fit, and a transform's result is not JSON.
-	v.attempt.canRepeat = !isEvent && !(v.transformed && isConverted(source.Value))
+	isTransformed := v.transformed && isConverted(source.Value)
+	v.attempt.canRepeat = !isEvent && !isTransformed
 	if partial, ok := errors.AsType[*columns.Partial](err); ok {
 		overflow := partial.Overflow
 		if isEvent {

@@ -34,8 +34,8 @@ func (f *copyFinder) find(ctx context.Context, topics []string) (map[string]conn
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	all := map[string]connect.Copy{}
-	if f.worker.Config.Copies != nil {
-		found, err := f.worker.Config.Copies(ctx, topics)
+	if f.worker.Copies != nil {
+		found, err := f.worker.Copies(ctx, topics)
 		if err != nil {
 			return nil, fmt.Errorf("the tables of the brokers: %w", err)
 		}

@@ -44,8 +44,8 @@ func (w *Worker) Verify(
 	switch {
 	case sink != "":
 		err = task.Verify(ctx, specs[0], specs[1], o, hidden)
-	case w.Config.VerifyTables != nil:
-		err = task.VerifyBrokerTables(ctx, specs[0], w.Config.VerifyTables, o, hidden)
+	case w.VerifyTables != nil:
+		err = task.VerifyBrokerTables(ctx, specs[0], w.VerifyTables, o, hidden)
 	default:
 		err = errors.New("this worker cannot read the Iceberg tables of the brokers: name a sink")
 	}
