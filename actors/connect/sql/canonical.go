@@ -1,12 +1,12 @@
 package sql
 
 import (
-	"encoding/json"
 	"fmt"
-	"math/big"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect/internal/compare"
 )
 
 // canonical returns a text that is the same for equal values, whichever database and type they were read from.
@@ -43,45 +43,12 @@ func canonical(original, c *storedColumn, value any) string {
 			return strings.TrimSuffix(strings.TrimRight(s, "0"), ".")
 		}
 	case documents:
-		return canonicalJSON(s)
+		return compare.CanonicalJSON(s)
 	}
 	if original.base == "character" || original.base == "char" || c.base == "character" {
 		return strings.TrimRight(s, " ")
 	}
 	return s
-}
-
-// canonicalJSON sorts members and writes equal numbers alike.
-func canonicalJSON(document string) string {
-	var normal func(any) any
-	normal = func(value any) any {
-		switch v := value.(type) {
-		case json.Number:
-			if _, exponent, _ := strings.Cut(strings.ToLower(string(v)), "e"); len(exponent) < 5 {
-				exact, _ := new(big.Rat).SetString(string(v))
-				return "number " + exact.String()
-			}
-		case string:
-			return "text " + v
-		case []any:
-			for i := range v {
-				v[i] = normal(v[i])
-			}
-		case map[string]any:
-			for name := range v {
-				v[name] = normal(v[name])
-			}
-		}
-		return value
-	}
-	var value any
-	in := json.NewDecoder(strings.NewReader(document))
-	in.UseNumber()
-	if !json.Valid([]byte(document)) || in.Decode(&value) != nil {
-		return document
-	}
-	b, _ := json.Marshal(normal(value)) // it was JSON
-	return string(b)
 }
 
 // keyPart returns a canonical value as a parameter that every database takes, and as people read it.
