@@ -60,11 +60,8 @@ const hour = "3600000"
 // hourly lets hours pass on the clock of maintenance. A new writer syncs after each, and the last is returned.
 func (w *world) hourly(hours int, each func(hour int)) (d *driver) {
 	for i := range hours {
-		later := now()
-		if w.lake.now != nil {
-			later = w.lake.now()
-		}
-		w.lake.now = func() int64 { return later + 3_600_000 }
+		later := w.lake.now()
+		w.lake.clock = new(func() int64 { return later + 3_600_000 })
 		each(i)
 		var err error
 		d, err = w.start()

@@ -67,8 +67,16 @@ type Lake struct {
 	registry           *sr.Client // nil without one
 	schemas            *codec.Codec
 	signing            *awsauth.Provider // nil without SigV4
-	now                func() int64      // for maintenance; nil except in tests
+	clock              *func() int64     // for maintenance; nil except in tests. A pointer keeps Lake comparable.
 	memory             *memory
+}
+
+// now returns the time for maintenance, in Unix milliseconds.
+func (l *Lake) now() int64 {
+	if l.clock != nil {
+		return (*l.clock)()
+	}
+	return now()
 }
 
 // NewLake validates a configuration. It makes no request.

@@ -214,14 +214,11 @@ func (r *rebuild) awaited() string {
 	if r.appends() {
 		return ""
 	}
-	c, clock := r.state.Copy(), now
-	if r.w.lake.now != nil {
-		clock = r.w.lake.now
-	}
+	c := r.state.Copy()
 	if c.Incomplete() {
 		return reasonsOf(c) + "; " + adviceFor(c)
 	}
-	if r.w.task.Config.Int(acceptSetting) < r.state.Began && r.state.AwaitsRefresh(r.before.Copy, clock()) {
+	if r.w.task.Config.Int(acceptSetting) < r.state.Began && r.state.AwaitsRefresh(r.before.Copy, r.w.lake.now()) {
 		return fmt.Sprintf("its connector has yet to read the source table again; to do without that, set %s=%d",
 			acceptSetting, r.state.Began)
 	}

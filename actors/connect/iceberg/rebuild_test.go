@@ -306,7 +306,7 @@ func TestTheRebuildOfDebeziumsOwnEventsEndsWithoutARefresh(t *testing.T) {
 	if s := c.expectState(""); s.Rebuild.Done {
 		t.Fatal("it has not waited")
 	}
-	c.lake.now = func() int64 { return now() + rules.RefreshPatience }
+	c.lake.clock = new(func() int64 { return now() + rules.RefreshPatience })
 	if s := c.expectState(""); !s.Rebuild.Done {
 		t.Fatalf("the status is %+v", s)
 	}
