@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
@@ -28,6 +29,7 @@ type pairing struct {
 	compared, key []int
 	keyNames      []string
 	softDelete    int      // the index of softDeleteColumn, or -1
+	documents     []int    // indexes of JSON columns, which MySQL's log and its queries print differently
 	mismatched    []string // fields whose column has another type
 	buffer        []byte
 }
@@ -74,6 +76,9 @@ func newPairing(t *table.Table, form connect.RowForm) (*pairing, error) {
 	byField := map[string][]int{}
 	for _, m := range values {
 		byField[m.Name] = []int{indexOf(m)}
+		if at := form.Row.Field(m.Name); at >= 0 && form.Row.Fields[at].Schema.Name == debezium.JSONName {
+			p.documents = append(p.documents, indexOf(m))
+		}
 	}
 	for i, name := range slices.Sorted(maps.Keys(names)) {
 		byField[name] = append(byField[name], indexOf(texts[i]))
@@ -145,7 +150,11 @@ func (p *pairing) isDeleted(row *connect.Struct) bool {
 func (p *pairing) ofRow(row *connect.Struct) compare.Row {
 	p.buffer = p.buffer[:0]
 	for _, i := range p.compared {
-		p.buffer = columns.AppendCanonical(p.buffer, row.Values[i])
+		v := row.Values[i]
+		if text, ok := v.(string); ok && slices.Contains(p.documents, i) {
+			v = compare.CanonicalJSON(text)
+		}
+		p.buffer = columns.AppendCanonical(p.buffer, v)
 	}
 	parts := make([]string, len(p.keyNames))
 	for n, name := range p.keyNames {
