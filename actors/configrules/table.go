@@ -78,6 +78,8 @@ var topicRules = []Rule{
 	{Key: "iceberg.value.format", matters: hasTable, hazards: breaksTable},
 	{Key: "iceberg.snapshot.retention.ms", matters: hasTable,
 		hazards: []hazard{{Deletes, lowered, "deletes older snapshots of the Iceberg table"}}},
+	{Key: "iceberg.rebuild.id", Owner: OwnerBroker},
+	{Key: "iceberg.rebuild.accept.loss", Owner: OwnerBroker},
 	{Key: "iceberg.on.data.loss", matters: hasTable,
 		hazards: []hazard{{Endangers, becomes("continue"), "lets the Iceberg table skip deleted records"}}},
 }

@@ -172,6 +172,8 @@ update Topic e max.message.bytes !`},
 	{name: "a throttle without a reassignment", input: "{kind: Topic, name: t}",
 		have: "{kind: Topic, name: t, config: {leader.replication.throttled.replicas: '0:1'}}",
 		want: "warning: f: line 1: topic t has a replication throttle"},
+	{name: "the rebuild of a table continues", input: "{kind: Topic, name: t}",
+		have: "{kind: Topic, name: t, config: {iceberg.rebuild.id: 7, iceberg.rebuild.accept.loss: 7}}"},
 	{name: "a topic setting for the brokers", input: "{kind: ClusterConfig, config: {segment.ms: 1}}",
 		want: "update ClusterConfig\nerror: f: line 1: segment.ms is a topic setting"},
 	{name: "own access is kept", options: pruneAll, tweak: asOps, have: opsByRole, input: `
