@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	wire "github.com/go-mysql-org/go-mysql/mysql"
@@ -19,7 +20,23 @@ import (
 )
 
 // chunkSetting has the rows of a chunk, unless it has debezium.BatchBytes before.
-const chunkSetting = "incremental.snapshot.chunk.size"
+const (
+	chunkSetting = "incremental.snapshot.chunk.size"
+	chunkDefault = 1024
+)
+
+// chunkRowsOf takes any value of chunkSetting, as the releases that had no use for it did.
+func chunkRowsOf(task connect.SourceTask) int {
+	text := task.Config.Text(chunkSetting)
+	rows, err := strconv.ParseInt(text, 10, 32)
+	if err == nil && rows > 0 {
+		return int(rows)
+	}
+	if text != "" {
+		connect.Warn(task.Log, "%s=%s is not a positive number, so %d is used", chunkSetting, text, chunkDefault)
+	}
+	return chunkDefault
+}
 
 var errForbidden = errors.New("database.user lacks SELECT on it")
 
@@ -70,8 +87,7 @@ func (s *source) readChunk(ctx context.Context, job *refresh.Job) (*heldChunk, e
 }
 
 func (s *source) fillChunk(ctx context.Context, c *heldChunk, t *table) error {
-	chunkRows := int(s.task.Config.Int(chunkSetting))
-	limit := cmp.Or(s.chunkLimit, chunkRows)
+	limit := cmp.Or(s.chunkLimit, s.chunkRows)
 	query, err := chunkQuery(t.relation, c.job, limit)
 	if err != nil {
 		return err
@@ -108,7 +124,7 @@ func (s *source) fillChunk(ctx context.Context, c *heldChunk, t *table) error {
 	}
 	s.chunkLimit = 0
 	if c.Last != nil { // the server also sends the rows that do not fit
-		s.chunkLimit = min(chunkRows, 2*len(c.Rows))
+		s.chunkLimit = min(s.chunkRows, 2*len(c.Rows))
 	}
 	return unfit
 }

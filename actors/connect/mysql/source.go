@@ -38,6 +38,7 @@ type source struct {
 	copies     *refresh.Tracker
 	altered    bool // DDL has been read since the tables were listed
 	cascades   map[tableName][]cascade
+	chunkRows  int // see chunkSetting
 	chunkLimit int // rows of the next chunk; 0 is the default
 }
 
@@ -67,6 +68,7 @@ func (s *source) configure(task connect.SourceTask) (err error) {
 	if s.run, err = debezium.NewRun(task, log); err != nil {
 		return err
 	}
+	s.chunkRows = chunkRowsOf(task)
 	s.copies = refresh.New(task, s.run)
 	s.wanted, err = newSelection(config)
 	return err
