@@ -49,6 +49,7 @@ type buffer struct {
 	bytes    int64   // of open
 	kept     int64   // bytes that only a commit releases
 	encoders int
+	misread  string // see table.Layout.Misread
 
 	partition []any // scratch
 	key       []byte
@@ -93,6 +94,9 @@ func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err
 		return nil, unfit(err)
 	}
 	b.partition, b.key = partition, format.AppendPartitionKey(b.key[:0], partition)
+	if b.misread == "" {
+		b.misread = b.layout.Misread(row)
+	}
 	f := b.open[string(b.key)]
 	var footprint int64
 	if f == nil || f.out == nil || size*int64(b.layout.Columns) > 1<<20 { // otherwise it is small and is not kept
@@ -254,7 +258,7 @@ func (b *buffer) count() int {
 // reset forgets the batch. b may be nil.
 func (b *buffer) reset() {
 	if b != nil {
-		b.open, b.kept = map[string]*file{}, 0
+		b.open, b.kept, b.misread = map[string]*file{}, 0, ""
 		b.files, b.unstored, b.full, b.bytes, b.encoders = nil, nil, nil, 0, 0
 	}
 }

@@ -54,7 +54,10 @@ func (w *writer) seal(ctx context.Context) error {
 	if err := errors.Join(w.rows.store(ctx), w.dead.rows.store(ctx), w.upserts.findSweepOffsets(ctx)); err != nil {
 		return err
 	}
-	w.noteEarlyTimes()
+	if column := w.rows.misread; column != "" {
+		w.warn(hint + "DuckDB 1.5 can miss rows when it filters on " + column + ", because it computes other " +
+			"partitions for times before 1970 and for combined characters: change " + partitionBy + ", and rebuild")
+	}
 	b := rules.Batch{
 		Spans: map[int32]rules.Span{}, Skipped: w.batch.skipped, Warnings: w.batch.warnings,
 		DeadLetters: w.dead.files(), Copy: w.upserts.sealCopy(),

@@ -44,6 +44,7 @@ type Layout struct {
 
 	sources    [][]int // the path to the source of each partition field
 	transforms []format.Transform
+	misread    []func(any) bool
 }
 
 // Layout returns the current layout.
@@ -61,6 +62,7 @@ func (t *Table) Layout() (*Layout, error) {
 			return nil, fmt.Errorf("column %s: %w", source.Name, err)
 		}
 		l.sources, l.transforms = append(l.sources, path), append(l.transforms, transform)
+		l.misread = append(l.misread, format.MisreadBy(f.Transform, source.Type.Kind))
 	}
 	return l, nil
 }
@@ -68,10 +70,7 @@ func (t *Table) Layout() (*Layout, error) {
 // Partition appends the partition values of a row.
 func (l *Layout) Partition(values []any, row *connect.Struct) (_ []any, err error) {
 	for i, path := range l.sources {
-		var v any = row
-		for j := 0; j < len(path) && v != nil; j++ {
-			v = v.(*connect.Struct).Values[path[j]]
-		}
+		v := valueAt(row, path)
 		if v != nil {
 			if v, err = l.transforms[i].Apply(v); err != nil {
 				return nil, fmt.Errorf("%s: %w", l.Fields[path[0]].Name, err)
@@ -80,6 +79,27 @@ func (l *Layout) Partition(values []any, row *connect.Struct) (_ []any, err erro
 		values = append(values, v)
 	}
 	return values, nil
+}
+
+// Misread returns a column for whose value DuckDB computes another partition than Partition does, or nothing.
+func (l *Layout) Misread(row *connect.Struct) string {
+	for i, path := range l.sources {
+		if l.misread[i] == nil {
+			continue
+		}
+		if v := valueAt(row, path); v != nil && l.misread[i](v) {
+			return l.Fields[path[0]].Name
+		}
+	}
+	return ""
+}
+
+func valueAt(row *connect.Struct, path []int) any {
+	var v any = row
+	for j := 0; j < len(path) && v != nil; j++ {
+		v = v.(*connect.Struct).Values[path[j]]
+	}
+	return v
 }
 
 // Output is a file that is being written, in memory.
