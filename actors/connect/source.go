@@ -83,6 +83,9 @@ type SourceTask struct {
 	CountDeleted func(offsets int64)
 	// Copies, unless nil, returns those of some topics that a table follows row by row. Any goroutine may call it.
 	Copies func(ctx context.Context, topics []string) (map[string]Copy, error)
+	// TopicIDs, unless nil, returns the IDs of the existing topics that get the records for some topics. Any goroutine
+	// may call it.
+	TopicIDs func(ctx context.Context, topics []string) (map[string][16]byte, error)
 }
 
 // Copy is a table that has the latest row of each key of a topic, or that may turn out to.
@@ -96,4 +99,8 @@ type Copy struct {
 	Alone bool
 	// DropsDeletes says that a transform of the source drops them, so that the copy is meant to keep deleted rows.
 	DropsDeletes bool
+	// Filters says that the task may drop any event.
+	Filters bool
+	// KeyFields, unless nil, are those of which the source's transforms make the key.
+	KeyFields []string
 }

@@ -72,6 +72,16 @@ func (r *Run) deletedAlone(t *Table, key connect.Data, before *connect.Struct) [
 	return r.deleted(nil, t, key, before)
 }
 
+// MergesRows reports whether a key of some fields lacks one of the table's own key. nil is the key of the events.
+func (t *Table) MergesRows(fields []string) bool {
+	return slices.ContainsFunc(t.ownKey, func(name string) bool {
+		if fields != nil {
+			return !slices.Contains(fields, name)
+		}
+		return t.key != nil && t.key.Field(name) < 0
+	})
+}
+
 // keyName returns the name of the schema of a topic's keys.
 func (r *Run) keyName(topic string) string { return r.schemaName(topic) + ".Key" }
 

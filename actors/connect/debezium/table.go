@@ -49,7 +49,8 @@ type Table struct {
 
 	row, key, envelope *connect.Schema
 
-	addedKey string // a column of message.key.columns that is not in the table's own key
+	ownKey   []string // the fields of the table's own key
+	addedKey string   // a column of message.key.columns that is not in the table's own key
 
 	fault error // why it can have no events
 }
@@ -96,6 +97,9 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 	}
 	t.key = &connect.Schema{Type: connect.TypeStruct, Name: r.keyName(t.topic)}
 	own := key
+	for _, c := range own {
+		t.ownKey = append(t.ownKey, r.fieldName(c))
+	}
 	key, err := r.columns.key(t.ID, key, columns)
 	t.fault = cmp.Or(err, r.checkNames(t, [2]string{schema, table}))
 	for _, c := range key {

@@ -33,10 +33,7 @@ func (w *writer) copyStatus(s *protocol.TableStatus) {
 		return
 	}
 	c := u.copy
-	if c.KeepsDeleted() {
-		s.Warnings = append(s.Warnings, hint+"the connector's ExtractNewRecordState drops deletes, so the table keeps "+
-			"deleted and truncated rows: for an exact copy, set its delete.tombstone.handling.mode=tombstone")
-	}
+	s.Warnings = append(s.Warnings, connectorHints(c)...)
 	if !c.Incomplete() && w.table.Checkpoint.Copy.Incomplete() {
 		c = w.table.Checkpoint.Copy
 	}
@@ -50,6 +47,23 @@ func (w *writer) copyStatus(s *protocol.TableStatus) {
 	if s.Refreshing {
 		s.Advice = "the connector is reading the source table; the state is running once that has ended"
 	}
+}
+
+// connectorHints says how the settings of a copy's connector let it differ from its source.
+func connectorHints(c *rules.Copy) (hints []string) {
+	if c.KeepsDeleted() {
+		hints = append(hints, hint+"a transform of the connector drops deletes, so the table keeps deleted and "+
+			"truncated rows: for an exact copy, let tombstones pass ExtractNewRecordState and every Filter")
+	}
+	if c.HasSource(func(s rules.Source) bool { return s.Filters }) {
+		hints = append(hints, hint+"the connector can drop events, by a filter or errors.tolerance=all: a row whose "+
+			"update or delete is dropped stays as it was")
+	}
+	if c.HasSource(func(s rules.Source) bool { return s.Merges }) {
+		hints = append(hints, hint+"the events' key lacks a column of the source's primary key, so rows that share a "+
+			"key are one row: see the connector's message.key.columns and transforms")
+	}
+	return hints
 }
 
 func reasonsOf(c *rules.Copy) string {

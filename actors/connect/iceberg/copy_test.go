@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"encoding/base64"
 	"fmt"
 	"regexp"
 	"strings"
@@ -315,5 +316,41 @@ func TestAColumnThatOnlySnapshotsHaveIsRefreshedOnce(t *testing.T) {
 		if s := c.expectState("generated was dropped"); (s.Refresh > 0) != requests {
 			t.Errorf("the request is %d", s.Refresh)
 		}
+	}
+}
+
+func TestACopyWithoutASchemaKeepsUnchangedValuesOfEveryType(t *testing.T) {
+	inBase64 := `"` + base64.StdEncoding.EncodeToString([]byte(placeholder.Text)) + `"`
+	letters := strings.ReplaceAll(fmt.Sprint([]byte(placeholder.Text)), " ", ",")
+	for _, column := range []struct{ value, unchanged, want string }{
+		{`"AQI="`, inBase64, "AQI="},
+		{`["AQI="]`, "[" + inBase64 + "]", "[AQI=]"},
+		{`[7]`, letters, "[7]"},
+		{`{"a":"b"}`, fmt.Sprintf(`{%q:%[1]q}`, placeholder.Text), "{b,null}"},
+	} {
+		for _, envelope := range []string{"%s", `{"op":"u","source":{"connector":"postgresql"},"after":%s}`} {
+			w := newWorld(t, 1, jsonFormat, modeSetting+"=upsert")
+			for n, value := range []string{column.value, column.unchanged} {
+				w.produce(0, "1", fmt.Appendf(nil, envelope, fmt.Sprintf(`{"n":%d,"v":%s}`, n, value)))
+				w.sync()
+			}
+			w.expect("1 " + column.want)
+		}
+	}
+}
+
+func TestACopySaysThatItsConnectorFiltersOrMergesRows(t *testing.T) {
+	for want, mark := range map[string]copymark.Mark{"can drop events": {Filters: true}, "share a key": {Merges: true}} {
+		c := newCapture(t, 1)
+		c.mark.Epoch, c.mark.Phase = now(), copymark.Steady
+		c.mark.Filters, c.mark.Merges = mark.Filters, mark.Merges
+		c.event("c", 1, `"v":1`)
+		c.sync()
+		c.expectWarnings(want)
+		c.mark.Filters, c.mark.Merges = false, false
+		c.begin(copymark.Ended)
+		c.event("r", 1, `"v":1`)
+		c.sync()
+		c.expectWarnings()
 	}
 }

@@ -68,7 +68,7 @@ func plainOperation(value []byte) string {
 
 // plainEvent is rowOf for a value that has no columns. The row is the whole event.
 func (u *upserts) plainEvent(v value, raw []byte) (value, error) {
-	if bytes.Contains(raw, []byte(placeholder.Text)) {
+	if placeholder.IsMentioned(string(raw)) {
 		u.warn("values without a schema have Debezium's placeholder for unchanged data: write them with a schema, or " +
 			"give the source table REPLICA IDENTITY FULL")
 	}
@@ -103,6 +103,9 @@ func missingColumns(row *connect.Struct, r *columns.Row) (missing []int) {
 	for i, v := range row.Values {
 		if e, ok := v.(parquet.Entries); ok && len(e.Keys) == 1 && e.Keys[0] == placeholder.Text {
 			v = e.Values[0]
+		}
+		if s, ok := v.(*connect.Struct); ok && s.Schema.Field(placeholder.Text) >= 0 { // a map without a schema
+			v = s.Get(placeholder.Text)
 		}
 		name, named := row.Schema.Fields[i].Name, false
 		for _, h := range r.Headers {

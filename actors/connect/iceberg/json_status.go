@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
@@ -35,7 +34,8 @@ func (w *writer) notePlainJSON(ctx context.Context, b []byte) error {
 }
 
 func (w *writer) noteReading(ctx context.Context, row rowDocument, reading columns.Reading) error {
-	if row.wrapped && row.Kind() == jsondoc.Object && strings.Contains(reading.Overflow, placeholder.Text) {
+	isEvent := row.wrapped || w.upserts != nil && w.upserts.copy.Database
+	if isEvent && row.Kind() == jsondoc.Object && placeholder.IsMentioned(reading.Overflow) {
 		w.warn(columns.Overflow + " has Debezium's placeholder for unchanged data: give the source table " +
 			"REPLICA IDENTITY FULL")
 	}

@@ -24,6 +24,7 @@ type chain struct {
 // step is a transform and what it is for.
 type step struct {
 	class  string
+	config connect.Config
 	apply  connect.Transform
 	only   connect.Predicate // nil: for all
 	negate bool
@@ -94,7 +95,7 @@ func stepsOf(s *Spec) (steps []step, err error) {
 			return nil, fmt.Errorf("%stype: unknown transform %q", prefix, config.Text("type"))
 		}
 		config = WithNullsKept(s.Plugin, plugin.Keys.Rename(config))
-		next := step{class: plugin.Class, negate: config.Bool("negate")}
+		next := step{class: plugin.Class, config: config, negate: config.Bool("negate")}
 		if next.apply, err = plugin.New(plugin.Settings.Filled(config)); err != nil {
 			return nil, fmt.Errorf("transform %s: %w", name, err)
 		}

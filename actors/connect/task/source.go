@@ -75,6 +75,7 @@ func runSource(ctx context.Context, s Spec) (err error) {
 	own := connect.SourceTask{
 		Connector: s.Connector, ID: s.ID, Config: s.Task, Offset: offset, Log: s.Log, Checkpoints: true,
 		CountDeleted: func(offsets int64) { s.Counters.Deleted.Add(offsets) }, Copies: copiesOf(s),
+		TopicIDs: topicIDsOf(s, w.client),
 	}
 	if err = w.from.Start(running, own); err != nil {
 		return unlessEnded(ctx, fmt.Errorf("starting: %w", err))

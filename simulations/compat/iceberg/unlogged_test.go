@@ -111,4 +111,11 @@ func TestMariaDBCopiesFollowWhatTheLogLacks(t *testing.T) {
 		b.execute(s, all[i].change)
 	}
 	b.settle()
+
+	// A topic is created again, and no event follows.
+	topic := b.sequences[0].topic
+	_, err := b.topics.DeleteTopic(bounded(t), topic)
+	must(t, err)
+	b.createTopic(topic, 1, settings{"iceberg.table.name": "second"})
+	b.settle()
 }

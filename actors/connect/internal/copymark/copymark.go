@@ -6,7 +6,7 @@
 // generation, and then sends every row of a table. Once it has ended, a row whose last event has an epoch below the
 // generation is no longer in the database. This needs no order among partitions. TRUNCATE is a refresh without rows.
 //
-//	__troupe.copy: v1 SOURCE EPOCH PHASE GENERATION [alone] [void] [keeps]
+//	__troupe.copy: v1 SOURCE EPOCH PHASE GENERATION [alone] [void] [keeps] [filters] [merges]
 //	__troupe.text.FIELD: the database's text of a value that the event cannot hold
 package copymark
 
@@ -46,6 +46,10 @@ type Mark struct {
 	Alone bool
 	// Keeps says that the connector drops deletes, so that a refresh must not remove rows either.
 	Keeps bool
+	// Filters says that the connector may drop any event, so that a row may be outdated.
+	Filters bool
+	// Merges says that the record's key lacks a column of the primary key, so that rows may share it.
+	Merges bool
 }
 
 // SourceOf identifies a table by its topic before any routing, which may merge several tables.
@@ -62,6 +66,12 @@ func (m Mark) String() string {
 	if m.Keeps {
 		text += " keeps"
 	}
+	if m.Filters {
+		text += " filters"
+	}
+	if m.Merges {
+		text += " merges"
+	}
 	return text
 }
 
@@ -74,6 +84,7 @@ func Parse(text string) Mark {
 	m := Mark{Source: words[1], Phase: Phase(words[3])}
 	m.Alone, m.Void = slices.Contains(words[5:], "alone"), slices.Contains(words[5:], "void")
 	m.Keeps = slices.Contains(words[5:], "keeps")
+	m.Filters, m.Merges = slices.Contains(words[5:], "filters"), slices.Contains(words[5:], "merges")
 	m.Epoch, _ = strconv.ParseInt(words[2], 10, 62) // String reveals an error
 	m.Generation, _ = strconv.ParseInt(words[4], 10, 62)
 	known := m.Phase == Steady || m.Phase == Stale || m.Phase == Reading || m.Phase == Ended

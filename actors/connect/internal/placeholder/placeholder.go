@@ -4,8 +4,10 @@ package placeholder
 
 import (
 	"crypto/md5"
+	"encoding/base64"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -21,11 +23,20 @@ var inUUIDs = func() string {
 	return uuid.UUID(sum).String()
 }()
 
-// Is reports whether a value is the placeholder of its type.
+// inBase64 is the placeholder in bytes that have passed through JSON without a schema.
+var inBase64 = base64.StdEncoding.EncodeToString([]byte(Text))
+
+// IsMentioned reports whether JSON text has the placeholder of a string, of bytes or of a list of numbers.
+func IsMentioned(text string) bool {
+	const firstLetters = "[95,95,100,101,98,101,122,105,117,109,"
+	return strings.Contains(text, Text) || strings.Contains(text, inBase64) || strings.Contains(text, firstLetters)
+}
+
+// Is reports whether a value is the placeholder of its type, also after JSON without a schema has lost that.
 func Is(value any) bool {
 	switch v := value.(type) {
 	case string:
-		return v == Text
+		return v == Text || v == inBase64
 	case []byte:
 		return string(v) == Text
 	case map[string]any:
@@ -33,7 +44,7 @@ func Is(value any) bool {
 	case []any:
 		return len(v) == 1 && (Is(v[0]) || v[0] == inUUIDs) ||
 			slices.EqualFunc(v, []byte(Text), func(n any, letter byte) bool {
-				return n == int16(letter) || n == int32(letter) || n == int64(letter)
+				return n == int16(letter) || n == int32(letter) || n == int64(letter) || n == float64(letter)
 			})
 	}
 	return false

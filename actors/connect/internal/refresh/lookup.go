@@ -19,7 +19,14 @@ const (
 // lookup finds out which tables have copies. Only the first one of a task delays a poll.
 type lookup struct {
 	began  time.Time
-	result chan map[string]connect.Copy // nil unless one is in flight; it gets nil after a failure
+	idsDue time.Time
+	result chan found // nil unless one is in flight
+}
+
+// found is the result of a lookup.
+type found struct {
+	copies map[string]connect.Copy // nil after a failure
+	ids    map[string][16]byte
 }
 
 // Look follows the copies and their requests. Each poll calls it.
@@ -30,20 +37,18 @@ func (t *Tracker) Look(ctx context.Context) {
 		return
 	}
 	if l.result == nil && time.Since(l.began) >= lookupEvery {
-		result, topics := make(chan map[string]connect.Copy, 1), slices.Collect(maps.Keys(t.tables))
-		l.began, l.result = time.Now(), result
-		go func() { result <- t.copies(context.WithoutCancel(ctx), topics) }()
+		t.beginLookup(context.WithoutCancel(ctx))
 	}
 	if !first && len(l.result) == 0 {
 		return
 	}
-	copies := <-l.result
+	result := <-l.result
 	l.result = nil
-	if copies == nil {
+	if result.copies == nil {
 		return
 	}
 	for topic, tb := range t.tables {
-		c, ok := copies[topic]
+		c, ok := result.copies[topic]
 		if !ok {
 			tb.copy = nil
 			continue
@@ -53,6 +58,18 @@ func (t *Tracker) Look(ctx context.Context) {
 		t.noteKey(tb)
 		t.follow(topic, tb)
 	}
+	t.followTopicIDs(result.ids)
+}
+
+func (t *Tracker) beginLookup(ctx context.Context) {
+	l := &t.lookup
+	result, topics := make(chan found, 1), slices.Collect(maps.Keys(t.tables))
+	l.began, l.result = time.Now(), result
+	var identified []string
+	if !l.began.Before(l.idsDue) {
+		identified, l.idsDue = topics, l.began.Add(time.Duration(len(topics))*topicPause)
+	}
+	go func() { result <- found{t.copies(ctx, topics), t.topicIDs(ctx, identified)} }()
 }
 
 // copies runs beside the polls, and reads only what never changes.

@@ -130,6 +130,7 @@ func (t *Tracker) Capture(ctx context.Context, names []Name) {
 		}
 	}
 	maps.DeleteFunc(t.Tables, func(topic string, _ entry) bool { return t.tables[topic] == nil })
+	t.forgetTopicIDs()
 	before := t.Captured
 	for _, topic := range t.capture(slices.Sorted(maps.Keys(now))) {
 		t.doubt(topic)
@@ -306,7 +307,9 @@ func (t *Tracker) header(topic string, void bool) []connect.Header {
 		}
 	}
 	if c := t.copyOf(topic); c != nil {
-		m.Alone, m.Keeps = c.Alone, c.DropsDeletes
+		m.Alone, m.Keeps, m.Filters = c.Alone, c.DropsDeletes, c.Filters
+		shape := t.tables[topic].shape
+		m.Merges = shape != nil && shape.MergesRows(c.KeyFields)
 	}
 	text := connect.Data{Schema: connect.StringSchema, Value: m.String()}
 	return []connect.Header{{Key: copymark.Header, Value: text}}

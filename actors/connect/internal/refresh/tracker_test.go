@@ -25,6 +25,7 @@ type pipeline struct {
 	*Tracker
 	settings connect.Config
 	hasCopy  bool
+	topicID  [16]byte
 	offset   connect.Position
 	shape    *debezium.Table
 
@@ -53,6 +54,9 @@ func (p *pipeline) restart() {
 			return nil, nil
 		}
 		return map[string]connect.Copy{topics[0]: {Exists: true, Refresh: p.request}}, nil
+	}
+	task.TopicIDs = func(_ context.Context, topics []string) (map[string][16]byte, error) {
+		return map[string][16]byte{topics[0]: p.topicID}, nil
 	}
 	var run *debezium.Run
 	source := func(string, string) *connect.Struct { return run.Source(debezium.SourceSchema("test", nil), "db") }
@@ -157,12 +161,12 @@ func (p *pipeline) difference() error {
 
 func TestACopyEndsUpEqualToItsTable(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		steps := rapid.SliceOfN(rapid.IntRange(0, 11*8*3-1), 0, 60).Draw(r, "steps")
+		steps := rapid.SliceOfN(rapid.IntRange(0, 12*8*3-1), 0, 60).Draw(r, "steps")
 		var err error
 		synctest.Test(t, func(*testing.T) {
 			p := newPipeline(connect.Config{})
 			for _, n := range steps {
-				p.step(n%11, n/11%8, n/88)
+				p.step(n%12, n/12%8, n/96)
 			}
 			p.hasCopy = true
 			p.settle()
@@ -193,6 +197,10 @@ func (p *pipeline) step(kind, id, v int) {
 	case 6:
 		p.hasCopy = v > 0
 		p.restart()
+	case 7: // the topic is created again, and gets a new table
+		p.send(nil)
+		p.topicID[0]++
+		clear(p.copied)
 	default:
 		p.work()
 	}

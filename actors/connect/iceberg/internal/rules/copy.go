@@ -44,8 +44,10 @@ type Source struct {
 	Before int64 `json:"before,omitempty"`
 	// Connector is the topic.prefix of the connector, if it routes no other table to the topic.
 	Connector string `json:"connector,omitempty"`
-	// Keeps is that of the mark with the highest epoch.
-	Keeps bool `json:"keeps,omitempty"`
+	// These are of the mark with the highest epoch.
+	Keeps   bool `json:"keeps,omitempty"`
+	Filters bool `json:"filters,omitempty"`
+	Merges  bool `json:"merges,omitempty"`
 }
 
 // Fault is a reason why the table may differ from its source.
@@ -97,9 +99,12 @@ func (c *Copy) Current() int64 {
 func (c *Copy) Incomplete() bool { return c != nil && c.Database && len(c.Faults) > 0 }
 
 // KeepsDeleted reports whether the connector of a source drops its deletes.
-func (c *Copy) KeepsDeleted() bool {
+func (c *Copy) KeepsDeleted() bool { return c.HasSource(func(s Source) bool { return s.Keeps }) }
+
+// HasSource reports whether any source matches.
+func (c *Copy) HasSource(matches func(Source) bool) bool {
 	for _, s := range c.Sources {
-		if s.Keeps {
+		if matches(s) {
 			return true
 		}
 	}
@@ -184,7 +189,7 @@ func (c *Copy) Observe(m copymark.Mark, connector string, sequence, now int64) {
 		s.Ended, s.Connector = m.Generation, connector
 	}
 	if m.Epoch >= c.Epoch {
-		s.Keeps = m.Keeps
+		s.Keeps, s.Filters, s.Merges = m.Keeps, m.Filters, m.Merges
 	}
 	c.Sources[m.Source], c.Epoch = s, max(c.Epoch, m.Epoch)
 }
