@@ -100,6 +100,8 @@ type Setting struct {
 	// Recommend has values to choose from. Visible says whether the setting matters beside the others; nil: it does.
 	Recommend func(Config) []string
 	Visible   func(Config) bool
+	// Lenient accepts values of any type, as a release did that ignored the setting. The plugin warns of them.
+	Lenient bool
 }
 
 // Settings describes all of them, in the order in which people read.
@@ -138,7 +140,7 @@ func (s *Setting) check(value string, set bool) error {
 		}
 		return nil
 	}
-	if err := s.Type.check(value); err != nil {
+	if err := s.Type.check(value); err != nil && !s.Lenient {
 		return fmt.Errorf("Invalid value %s for configuration %s: %w", s.shown(value), s.Name, err)
 	}
 	if s.Valid != nil {

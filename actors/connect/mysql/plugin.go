@@ -66,7 +66,7 @@ var settings = slices.Concat(connect.Settings{
 	{Name: "bigint.unsigned.handling.mode", Type: connect.Text, Default: "long", Valid: connect.OneOf("long", "precise"), Group: "Values", Doc: "How BIGINT UNSIGNED is represented: as int64, which is negative from 2^63 on, or as a decimal."},
 
 	{Name: "snapshot.locking.mode", Type: connect.Text, Default: "minimal", Valid: connect.OneOf("minimal", "none"), Group: "Snapshot", Doc: "Whether MySQL blocks writes while a snapshot starts. With none, a change may be in both the snapshot and the stream. MariaDB needs no lock."},
-	{Name: chunkSetting, Type: connect.Text, Default: strconv.Itoa(chunkDefault), Group: "Snapshot",
+	{Name: chunkSetting, Type: connect.Int, Lenient: true, Default: strconv.Itoa(chunkDefault), Group: "Snapshot",
 		Doc: "Rows per query when a table is read again for its Iceberg copy."},
 	{Name: "snapshot.lock.timeout.ms", Type: connect.Long, Default: "10000", Valid: connect.AtLeast(1), Group: "Snapshot", Doc: "How long writes may be blocked before the snapshot gives up and retries later."},
 })
