@@ -72,14 +72,24 @@ func (r *Run) deletedAlone(t *Table, key connect.Data, before *connect.Struct) [
 	return r.deleted(nil, t, key, before)
 }
 
+// KeyFields returns the names of the fields of the events' key.
+func (t *Table) KeyFields() (names []string) {
+	if t.key == nil {
+		return nil
+	}
+	for _, f := range t.key.Fields {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
 // MergesRows reports whether a key of some fields lacks one of the table's own key. nil is the key of the events.
 func (t *Table) MergesRows(fields []string) bool {
-	return slices.ContainsFunc(t.ownKey, func(name string) bool {
-		if fields != nil {
-			return !slices.Contains(fields, name)
-		}
-		return t.key != nil && t.key.Field(name) < 0
-	})
+	if fields == nil {
+		fields = t.KeyFields()
+	}
+	lacks := func(name string) bool { return !slices.Contains(fields, name) }
+	return fields != nil && slices.ContainsFunc(t.ownKey, lacks)
 }
 
 // keyName returns the name of the schema of a topic's keys.

@@ -340,7 +340,8 @@ func TestACopyWithoutASchemaKeepsUnchangedValuesOfEveryType(t *testing.T) {
 }
 
 func TestACopySaysThatItsConnectorFiltersOrMergesRows(t *testing.T) {
-	for want, mark := range map[string]copymark.Mark{"can drop events": {Filters: true}, "share a key": {Merges: true}} {
+	marks := map[string]copymark.Mark{"can drop events": {Filters: true}, "share a key": {Merges: true}}
+	for want, mark := range marks {
 		c := newCapture(t, 1)
 		c.mark.Epoch, c.mark.Phase = now(), copymark.Steady
 		c.mark.Filters, c.mark.Merges = mark.Filters, mark.Merges

@@ -34,7 +34,7 @@ type definition struct {
 	Others       []definitionPart // the publication, its entry there, and the labels of its enums
 	// AlteredBy and NamedBy are the transactions that have last changed its row in pg_class and its row type.
 	AlteredBy, NamedBy uint32
-	Unlogged           int // see unloggedParts
+	Unlogged           int // counts unloggedParts, and 1 if it is unpublished
 }
 
 // definitionPart is a column by its number, or an object by its OID. Filled says that it came with values or rows.
@@ -108,7 +108,8 @@ type definitions struct {
 	names map[uint32]string
 	// partitioned has the OIDs of the tables and of their partitions, with true for partitioned tables.
 	partitioned map[uint32]bool
-	text        string // as offsets have them
+	unstreamed  []tableName // those with definition.Unlogged
+	text        string      // as offsets have them
 	checked     time.Time
 	// checkedAt is how far the WAL had been read then, and took is how long the check took.
 	checkedAt pglogrepl.LSN
@@ -166,7 +167,7 @@ var definitionsQuery = `SELECT c.oid, n.nspname, c.relname,
 		UNION SELECT oid, concat(pubinsert, pubupdate, pubdelete), xmin::text FROM pg_publication
 			WHERE pubname = $3) o),
 	c.xmin::text::int8, (SELECT xmin::text::int8 FROM pg_type WHERE oid = c.reltype),
-	(SELECT count(*) FROM (` + unloggedParts("c.oid") + `) u)
+	(SELECT count(*) FROM (` + unloggedParts("c.oid") + `) u) + ` + unpublished("n.nspname, c.relname", "$3") + `::int
 	FROM unnest($1::text[], $2::text[]) w(schema, name) JOIN pg_namespace n ON n.nspname = w.schema
 	JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = w.name ORDER BY c.oid`
 
@@ -201,6 +202,9 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 			now.partitioned[p.Number] = false
 		}
 		now.partitioned[d.OID] = d.File == 0
+		if d.Unlogged > 0 {
+			now.unstreamed = append(now.unstreamed, tableName{d.Schema, d.Name})
+		}
 		if old, ok := was.of[d.OID]; ok && d.changeSince(old) != "" && err == nil {
 			err = s.run.Unlogged(now.names[d.OID], d.changeSince(old))
 		}

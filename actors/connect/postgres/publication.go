@@ -37,6 +37,10 @@ func (s *source) loadPublication(ctx context.Context) error {
 		connect.Warn(s.task.Log, "the publication %s withholds the operations %v: see its publish option", name,
 			withheld)
 	}
+	if s.task.Config.Bool("publish.via.partition.root") && !p.viaRoot {
+		connect.Warn(s.task.Log, "publish.via.partition.root has no effect on an existing publication: run "+
+			"ALTER PUBLICATION %s SET (publish_via_partition_root = true)", pgx.Identifier{name}.Sanitize())
+	}
 	rows, _ := s.db.Query(ctx, `SELECT schemaname, tablename, coalesce(to_jsonb(t)->>'rowfilter', ''),
 		(SELECT to_jsonb(t)->'attnames' FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid
 			JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -133,7 +137,7 @@ func (s *source) unstreamed(t tableFacts) string {
 			return ""
 		} else if ok {
 			why = "they are published as " + strings.Join(name, ".") +
-				": include that, or see publish_via_partition_root"
+				": include that, or see publish_via_partition_root in ALTER PUBLICATION"
 		}
 	}
 	switch {

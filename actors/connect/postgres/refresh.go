@@ -24,6 +24,13 @@ func refreshNames(tables []tableName) (names []refresh.Name) {
 	return names
 }
 
+// repairedBySnapshot leaves out the tables whose later changes the stream will lack.
+func (s *source) repairedBySnapshot(tables []tableName) []refresh.Name {
+	return refreshNames(slices.DeleteFunc(slices.Clone(tables), func(t tableName) bool {
+		return slices.Contains(s.definitions.unstreamed, t)
+	}))
+}
+
 // described takes the form of the next events of a table.
 func (s *source) described(t *table) {
 	name := tableName{t.schema, t.name}
@@ -97,6 +104,14 @@ func (d definition) history(lastOID uint32) uint32 {
 func unloggedParts(table string) string {
 	return `SELECT FROM (SELECT relid::oid FROM pg_partition_tree(` + table + `) UNION SELECT ` + table + `::oid) p
 		JOIN pg_class r ON r.oid = p.relid WHERE r.relpersistence = 'u' AND r.relkind = 'r' OR r.relkind = 'f'`
+}
+
+// unpublished returns a condition: the publication exists, and lacks a table or some of its changes. table is its
+// schema and name.
+func unpublished(table, publication string) string {
+	return `(EXISTS (SELECT FROM pg_publication WHERE pubname = ` + publication + `) AND (` + table + `) NOT IN (
+		SELECT schemaname, tablename FROM pg_publication_tables JOIN pg_publication USING (pubname)
+		WHERE pubname = ` + publication + ` AND pubinsert AND pubupdate AND pubdelete))`
 }
 
 // followRelation takes a table that the stream describes. With publish_via_partition_root, a partition follows its
@@ -196,11 +211,13 @@ func (s *source) refreshPiece(ctx context.Context, job *refresh.Job) (*piece, er
 		return p, nil
 	}
 	// A query without rows does not say what it has seen.
+	publication := s.task.Config.Text("publication.name")
 	var visible string
-	var hidden, unlogged bool
+	var hidden, unlogged, withheld bool
 	err = s.db.QueryRow(ctx, `SELECT txid_current_snapshot()::text,
-		coalesce(row_security_active(to_regclass($1)), false), EXISTS (`+unloggedParts("to_regclass($1)")+`)`,
-		r.quoted()).Scan(&visible, &hidden, &unlogged)
+		coalesce(row_security_active(to_regclass($1)), false), EXISTS (`+unloggedParts("to_regclass($1)")+`),
+		$5 AND `+unpublished("$2::name, $3::name", "$4"), r.quoted(), r.schema, r.name, publication, job.After == nil,
+	).Scan(&visible, &hidden, &unlogged, &withheld)
 	if err == nil {
 		_, err = s.upToDate(visible)
 	}
@@ -217,6 +234,10 @@ func (s *source) refreshPiece(ctx context.Context, job *refresh.Job) (*piece, er
 		query = selectAll(&r, ", txid_current_snapshot()::text") + " LIMIT 1"
 	case unlogged:
 		p.chunk.Unreadable = errors.New("it or a partition is unlogged or foreign, so the WAL lacks its changes")
+		return p, nil
+	case withheld:
+		p.chunk.Unreadable = fmt.Errorf("the publication %s lacks it or some of its operations; connectors with "+
+			"publication.autocreate.mode=filtered each need their own publication.name", publication)
 		return p, nil
 	case len(r.key) == 0:
 		p.chunk.Unreadable = refresh.ErrNoKey

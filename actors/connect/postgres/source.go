@@ -200,7 +200,7 @@ func (s *source) beginSnapshot(ctx context.Context, wanted func(tableName) bool,
 	if err != nil {
 		return err
 	}
-	s.copies.BeginSnapshot(refreshNames(tables))
+	s.copies.BeginSnapshot(s.repairedBySnapshot(tables))
 	s.snapshot.at.signals = s.at.signals
 	s.at = s.snapshot.at
 	s.returned = s.at

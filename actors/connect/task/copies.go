@@ -2,8 +2,11 @@ package task
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,7 +39,11 @@ func copiesOf(s Spec) func(context.Context, []string) (map[string]connect.Copy, 
 		connect.Warn(s.Log, "a transform drops the header %s, so Iceberg tables cannot follow DDL and TRUNCATE, or "+
 			"say that they are incomplete: keep the header, and rebuild the tables", copymark.Header)
 	})
+	var mu sync.Mutex
+	var abandoned string
 	return func(ctx context.Context, topics []string) (map[string]connect.Copy, error) {
+		mu.Lock()
+		defer mu.Unlock()
 		steps, err := stepsOf(&s)
 		if err != nil {
 			return nil, err
@@ -45,7 +52,11 @@ func copiesOf(s Spec) func(context.Context, []string) (map[string]connect.Copy, 
 		if err != nil {
 			return nil, err
 		}
-		found, err := s.Copies(ctx, slices.Collect(maps.Keys(groups)))
+		former := formerTopics(&s, steps, groups)
+		found, err := s.Copies(ctx, slices.AppendSeq(slices.Clone(former), maps.Keys(groups)))
+		if err == nil {
+			abandoned = reportAbandoned(s.Log, abandoned, former, found)
+		}
 		copies := map[string]connect.Copy{}
 		for target, c := range found {
 			c.Unchanged, c.Alone = !slices.ContainsFunc(steps, step.changesRows), len(groups[target]) == 1
@@ -60,6 +71,33 @@ func copiesOf(s Spec) func(context.Context, []string) (map[string]connect.Copy, 
 		}
 		return copies, err
 	}
+}
+
+// formerTopics returns those that a connector has used and no longer does, if its transforms let that be known.
+func formerTopics(s *Spec, steps []step, current map[string][]string) []string {
+	routesByContent := func(s step) bool { return s.changesRows() || s.config.Text("route.by.field") != "" }
+	if s.ActiveTopics == nil || len(current) == 0 || slices.ContainsFunc(steps, routesByContent) {
+		return nil
+	}
+	active, _ := s.ActiveTopics() // none if the connector was deleted
+	return slices.DeleteFunc(slices.Clone(active), func(topic string) bool { return current[topic] != nil })
+}
+
+// reportAbandoned replaces a warning about the former topics that have a copy, and returns the new one.
+func reportAbandoned(log *slog.Logger, was string, former []string, found map[string]connect.Copy) (now string) {
+	topics := slices.DeleteFunc(slices.Clone(former), func(topic string) bool { return !found[topic].Exists })
+	if len(topics) > 0 {
+		slices.Sort(topics)
+		now = fmt.Sprintf("the connector no longer writes to %.500s, whose Iceberg tables keep old rows: turn those "+
+			"off, or reset the connector's active topics if another one writes there", strings.Join(topics, ", "))
+	}
+	if was != now && was != "" {
+		connect.Resolve(log, was)
+	}
+	if was != now && now != "" {
+		connect.Warn(log, "%s", now)
+	}
+	return now
 }
 
 // topicIDsOf returns connect.SourceTask.TopicIDs.

@@ -57,3 +57,24 @@ func TestACopyIsToldWhatTheTransformsDo(t *testing.T) {
 		}
 	}
 }
+
+func TestAConnectorWarnsOfACopyThatItNoLongerWrites(t *testing.T) {
+	var log bytes.Buffer
+	tables := map[string]connect.Copy{"old.orders": {Exists: true}, "new.orders": {Exists: true}}
+	s := Spec{Config: connect.Config{}, Log: slog.New(slog.NewTextHandler(&log, nil))}
+	s.ActiveTopics = func() ([]string, error) { return []string{"new.orders", "old.orders", "old.plain"}, nil }
+	s.Copies = func(context.Context, []string) (map[string]connect.Copy, error) { return tables, nil }
+	copies := copiesOf(s)
+	expect := func(want string) {
+		t.Helper()
+		log.Reset()
+		found, err := copies(t.Context(), []string{"new.orders"})
+		if err != nil || len(found) != 1 || !strings.Contains(log.String(), want) || want == "" && log.Len() > 0 {
+			t.Errorf("%v, %v; the log has %q, want %q", found, err, log.String(), want)
+		}
+	}
+	expect("no longer writes to old.orders, whose")
+	expect("")
+	delete(tables, "old.orders")
+	expect("no longer applies")
+}

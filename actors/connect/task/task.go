@@ -46,6 +46,8 @@ type Spec struct {
 	Log  *slog.Logger
 	// Copies is connect.SourceTask.Copies for topics after the transforms. It may be nil.
 	Copies func(ctx context.Context, topics []string) (map[string]connect.Copy, error)
+	// ActiveTopics, unless nil, returns the topics that the connector has used, also with earlier settings.
+	ActiveTopics func() ([]string, error)
 }
 
 // Pause says whether a task should pause. The zero value is ready, and says no.

@@ -55,6 +55,7 @@ func (w *Worker) begin(l lease) {
 		s.Used = func(topic string) { w.used(l.TaskID, topic) }
 		s.Mine = func(ctx context.Context) error { return w.mine(ctx, l) }
 		s.Copies = (&copyFinder{worker: w}).find
+		s.ActiveTopics = func() ([]string, error) { return w.Topics(s.Connector) }
 		s.Turned = func(paused bool) {
 			u.failed.Store(false)
 			state := StateRunning

@@ -36,6 +36,9 @@ var postgresSituations = []situation{
 		CREATE TABLE @_low PARTITION OF @ FOR VALUES FROM (0) TO (5)`,
 		change: `CREATE TABLE @_high PARTITION OF @ DEFAULT; INSERT INTO @ VALUES (9); DROP TABLE @_high;
 		INSERT INTO @ VALUES (4)`},
+	{name: "rekeyed", create: "CREATE TABLE @ (id int PRIMARY KEY, code text NOT NULL UNIQUE, a int)",
+		change: `ALTER TABLE @ REPLICA IDENTITY USING INDEX @_code_key;
+		DELETE FROM @ WHERE id = 1; UPDATE @ SET a = 0`},
 	{name: "hidden", create: plainTable, beyondRepair: true,
 		change: "ALTER TABLE @ ENABLE ROW LEVEL SECURITY, ALTER a TYPE int USING a * 100"},
 	{name: "unlogged", create: plainTable, change: "ALTER TABLE @ SET UNLOGGED", beyondRepair: true},
@@ -94,6 +97,20 @@ func TestPostgresCopiesFollowWhatTheLogLacks(t *testing.T) {
 	b.settle()
 }
 
+func TestACopyIsIncompleteWhileItsTableIsNotPublished(t *testing.T) {
+	t.Parallel()
+	b := startBatch(t, postgresSource(t), startReader(t, unusedEndpoint), 1)
+	b.createAll([]situation{{name: "removed", create: plainTable}, {name: "omitted", create: plainTable}})
+	removed, omitted := b.sequences[0], b.sequences[1]
+	b.execute(removed, "CREATE PUBLICATION own FOR TABLE @")
+	omitted.beyondRepair = true
+	b.capture("plain", nil, settings{"publication.name": "own"})
+	b.settle()
+	b.execute(removed, "ALTER PUBLICATION own SET TABLE omitted; UPDATE @ SET a = 0")
+	removed.beyondRepair, omitted.beyondRepair = true, false
+	b.settle()
+}
+
 func TestMariaDBCopiesFollowWhatTheLogLacks(t *testing.T) {
 	t.Parallel()
 	const child = "CREATE TABLE @ (id int PRIMARY KEY, code text, a int, FOREIGN KEY (a) REFERENCES parent (id) %s)"
@@ -101,6 +118,8 @@ func TestMariaDBCopiesFollowWhatTheLogLacks(t *testing.T) {
 		{name: "parent", create: plainTable, change: "DELETE FROM @ WHERE id = 1"},
 		{name: "cascaded", create: fmt.Sprintf(child, "ON DELETE CASCADE"), change: "DO 1"},
 		{name: "nulled", create: fmt.Sprintf(child, "ON DELETE SET NULL"), change: "DO 1"},
+		{name: "rekeyed", change: "DROP INDEX first ON @",
+			create: "CREATE TABLE @ (id int NOT NULL, code text, a int NOT NULL, UNIQUE first (id), UNIQUE (a))"},
 		{name: "statement", create: plainTable,
 			change: "SET STATEMENT lock_wait_timeout=5 FOR ALTER TABLE @ DROP a, ADD a int DEFAULT 9"},
 	}
@@ -110,6 +129,7 @@ func TestMariaDBCopiesFollowWhatTheLogLacks(t *testing.T) {
 	for i, s := range b.sequences {
 		b.execute(s, all[i].change)
 	}
+	b.execute(b.sequences[3], "UPDATE @ SET code = 'after' WHERE id = 2")
 	b.settle()
 
 	// A topic is created again, and no event follows.

@@ -2,6 +2,7 @@ package refresh
 
 import (
 	"context"
+	"fmt"
 	"hash/crc32"
 	"maps"
 	"slices"
@@ -10,8 +11,15 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
 )
 
-// A topic that is deleted and created again, or restored from a backup, lacks events, and nothing in it shows that.
-// Only its ID tells.
+// identity has checksums of what makes later events replace earlier ones, or 0 for a part that is not known yet.
+type identity [2]uint32
+
+const (
+	// A topic that is deleted and created again, or restored from a backup, lacks events. Only its ID shows that.
+	byTopicID = iota
+	// The key can move to another unique index without any change of the columns or of the primary key.
+	byKey
+)
 
 // topicPause is the time between two requests for the IDs, for each topic in them.
 const topicPause = 10 * time.Millisecond
@@ -33,29 +41,41 @@ func (t *Tracker) topicIDs(ctx context.Context, topics []string) map[string][16]
 // followTopicIDs suspects the tables whose topic is no longer the one that got their earlier events.
 func (t *Tracker) followTopicIDs(ids map[string][16]byte) {
 	for _, topic := range slices.Sorted(maps.Keys(ids)) {
-		id, source := ids[topic], copymark.SourceOf(topic)
-		now := crc32.ChecksumIEEE(id[:])
-		was, known := t.TopicIDs[source]
-		tb := t.tables[topic]
-		if tb == nil || known && was == now {
-			continue
-		}
-		if t.TopicIDs == nil {
-			t.TopicIDs = map[string]uint32{}
-		}
-		t.TopicIDs[source], t.dirty = now, true
-		if known {
+		if id, tb := ids[topic], t.tables[topic]; tb != nil && t.identify(topic, byTopicID, id[:]) {
 			t.task.Log.Info("the topic of a table was created again, and lacks earlier events", "topic", topic)
 			t.Suspect(tb.name)
 		}
 	}
 }
 
-// forgetTopicIDs keeps only those of the known tables.
-func (t *Tracker) forgetTopicIDs() {
+// followKey suspects a table whose events get a key of other fields than before.
+func (t *Tracker) followKey(topic string, tb *table) {
+	if t.identify(topic, byKey, fmt.Appendf(nil, "%q", tb.shape.KeyFields())) {
+		t.Suspect(tb.name)
+	}
+}
+
+// identify stores a part of a table's identity, and reports whether it replaces another.
+func (t *Tracker) identify(topic string, part int, value []byte) (changed bool) {
+	source, now := copymark.SourceOf(topic), max(1, crc32.ChecksumIEEE(value))
+	id, known := t.Identities[source]
+	was := id[part]
+	if t.off || was == now || !known && len(t.Identities) >= capturedMax {
+		return false
+	}
+	if t.Identities == nil {
+		t.Identities = map[string]identity{}
+	}
+	id[part] = now
+	t.Identities[source], t.dirty = id, true
+	return was != 0
+}
+
+// forgetIdentities keeps only those of the known tables.
+func (t *Tracker) forgetIdentities() {
 	known := map[string]bool{}
 	for topic := range t.tables {
 		known[copymark.SourceOf(topic)] = true
 	}
-	maps.DeleteFunc(t.TopicIDs, func(source string, _ uint32) bool { return !known[source] })
+	maps.DeleteFunc(t.Identities, func(source string, _ identity) bool { return !known[source] })
 }

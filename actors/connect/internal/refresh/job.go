@@ -146,6 +146,10 @@ func (t *Tracker) Done(out []connect.Record, job *Job, c Chunk) []connect.Record
 		return out
 	case c.Shape == nil || c.Excluded:
 		tb.blockedUntil = time.Now().Add(blockedPause)
+		if c.Excluded {
+			connect.Warn(t.task.Log, "%s is no longer captured, so its Iceberg table keeps old rows: include it "+
+				"again, or turn the table off", tb.name)
+		}
 		if tb.announce && c.Shape == nil {
 			out = t.addVoid(out, t.deleteOfNothing(tb))
 		}

@@ -37,8 +37,8 @@ type state struct {
 	Captured string `json:"captured,omitempty"`
 	// Settings is the checksum of those that decide what the events have, or 0: see settings.go.
 	Settings uint32 `json:"settings,omitempty"`
-	// TopicIDs has a checksum of the ID of each topic, by copymark.SourceOf: see topics.go.
-	TopicIDs map[string]uint32 `json:"topic_ids,omitempty"`
+	// Identities are by copymark.SourceOf.
+	Identities map[string]identity `json:"identities,omitempty"`
 	// Keys has the tables with a copy, by their key: see keys.go.
 	Keys map[string][]Name `json:"keys,omitempty"`
 }

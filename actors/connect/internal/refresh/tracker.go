@@ -130,7 +130,7 @@ func (t *Tracker) Capture(ctx context.Context, names []Name) {
 		}
 	}
 	maps.DeleteFunc(t.Tables, func(topic string, _ entry) bool { return t.tables[topic] == nil })
-	t.forgetTopicIDs()
+	t.forgetIdentities()
 	before := t.Captured
 	for _, topic := range t.capture(slices.Sorted(maps.Keys(now))) {
 		t.doubt(topic)
@@ -142,9 +142,11 @@ func (t *Tracker) Capture(ctx context.Context, names []Name) {
 
 // Described takes the form that the events of a table have from now on.
 func (t *Tracker) Described(name Name, shape *debezium.Table) {
-	if tb := t.tables[t.topicOf(name)]; tb != nil {
+	topic := t.topicOf(name)
+	if tb := t.tables[topic]; tb != nil {
 		tb.shape = shape
 		t.noteKey(tb)
+		t.followKey(topic, tb)
 	}
 }
 

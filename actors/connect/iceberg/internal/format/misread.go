@@ -26,5 +26,6 @@ func MisreadBy(transform string, source Kind) func(notNull any) bool {
 // combines reports whether a code point usually is part of a longer grapheme cluster.
 func combines(r rune) bool {
 	const joiner, firstSkinTone, lastSkinTone = 0x200d, 0x1f3fb, 0x1f3ff
-	return r == joiner || r >= firstSkinTone && r <= lastSkinTone || unicode.In(r, unicode.M, unicode.Regional_Indicator)
+	isSkinTone := r >= firstSkinTone && r <= lastSkinTone
+	return r == joiner || isSkinTone || unicode.In(r, unicode.M, unicode.Regional_Indicator)
 }
