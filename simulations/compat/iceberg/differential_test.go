@@ -213,6 +213,11 @@ func newBatch(t *testing.T, src source, r *reader, first, count uint64) *batch {
 	for name, list := range tables {
 		b.capture(name, list, pipelines[name])
 	}
+	for _, s := range b.sequences {
+		for len(b.rows(s)) == 0 { // the insert had a duplicate key, and only a record creates an Iceberg table
+			b.exec(s, s.insert(20))
+		}
+	}
 	return b
 }
 
