@@ -321,7 +321,7 @@ func TestAColumnThatOnlySnapshotsHaveIsRefreshedOnce(t *testing.T) {
 
 func TestACopyWithoutASchemaKeepsUnchangedValuesOfEveryType(t *testing.T) {
 	inBase64 := `"` + base64.StdEncoding.EncodeToString([]byte(placeholder.Text)) + `"`
-	letters := strings.ReplaceAll(fmt.Sprint([]byte(placeholder.Text)), " ", ",")
+	letters := strings.ReplaceAll(fmt.Sprintf("%d", []byte(placeholder.Text)), " ", ",")
 	for _, column := range []struct{ value, unchanged, want string }{
 		{`"AQI="`, inBase64, "AQI="},
 		{`["AQI="]`, "[" + inBase64 + "]", "[AQI=]"},
