@@ -141,7 +141,8 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 				}
 			}
 			execute(t, addr, c.trigger)
-			s.waitFor(t, "restore points are corrupt or incomplete")
+			// The change of backup.damage is logged earlier, but the auditor sets it again until it has seen it.
+			s.waitFor(t, `"the backup has a problem","error":"restore points are corrupt or incomplete`)
 			execute(t, addr, "topic delete copy --yes")
 			expect("config alter cluster --unset backup.damage", 0)
 			expect("backup status --wait 1m", 0)
