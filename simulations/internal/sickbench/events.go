@@ -47,13 +47,13 @@ func eventNames() (names []string) {
 
 func hangDisk(ctx context.Context, t *trial) error {
 	end, _ := ctx.Deadline()
-	t.sickDisk.hang(time.Until(end))
+	t.sickDisk.Hang(time.Until(end))
 	<-ctx.Done()
 	return nil
 }
 
 func slowDisk(ctx context.Context, t *trial) error {
-	t.sickDisk.setFlushTime(slowFactor * healthyFlush)
+	t.sickDisk.SetFlushTime(slowFactor * healthyFlush)
 	<-ctx.Done()
 	return nil
 }
@@ -81,7 +81,7 @@ func dropPackets(ctx context.Context, match string) error {
 func hiccups(ctx context.Context, t *trial) error {
 	for turn := 0; ; turn++ {
 		if turn%2 == 0 {
-			t.sickDisk.hang(time.Second)
+			t.sickDisk.Hang(time.Second)
 		} else {
 			t.cluster.Brokers[sickNode].Freeze(time.Second)
 		}

@@ -3,7 +3,7 @@
 // Command sickbench measures what clients experience when one node of three is half alive, with troupe and with Apache
 // Kafka. Run it with `make bench-sick`.
 //
-// Each trial starts a new cluster on disks that can hang or flush slowly (disk.go), and the Java, librdkafka and
+// Each trial starts a new cluster on disks that can hang or flush slowly, and the Java, librdkafka and
 // franz-go clients with their default settings (clients.go). It measures a healthy period, causes one event
 // (events.go), and measures again (figures.go).
 //

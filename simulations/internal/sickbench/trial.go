@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/simulations/internal/faultydisk"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -25,6 +26,7 @@ const (
 	nodes, sickNode = 3, 2 // the index of node 3
 	partitions      = 6
 	firstPort       = 21500
+	diskBytes       = 2 << 30
 	setupMax        = 3 * time.Minute
 
 	troupeSubject, kafkaSubject, kafkaSyncSubject = "troupe", "Kafka", "Kafka-fsync"
@@ -42,8 +44,8 @@ type trial struct {
 	event    event
 	subject  string
 	dir      string
-	disks    []*disk
-	sickDisk *disk
+	disks    []*faultydisk.Disk
+	sickDisk *faultydisk.Disk
 	cluster  *process.Cluster
 	loads    []*load
 
@@ -115,7 +117,7 @@ func (t *trial) startCluster(context.Context) error {
 	cluster, err := process.StartAll(subjects, t.dir, settings)
 	t.cluster = cluster
 	for _, d := range t.disks {
-		d.setFlushTime(healthyFlush)
+		d.SetFlushTime(healthyFlush)
 	}
 	return err
 }
@@ -127,12 +129,12 @@ func (t *trial) mountDisks(node int) (dirs string, _ error) {
 		count = 2
 	}
 	for range count {
-		d, err := mountDisk(filepath.Join(t.dir, fmt.Sprint("disk-", len(t.disks))))
+		d, err := faultydisk.Mount(filepath.Join(t.dir, fmt.Sprint("disk-", len(t.disks))), diskBytes)
 		if err != nil {
 			return "", err
 		}
 		t.disks, t.sickDisk = append(t.disks, d), d
-		dirs += "," + d.path + "/data"
+		dirs += "," + d.Path + "/data"
 	}
 	return dirs[1:], nil
 }
@@ -211,7 +213,7 @@ func (t *trial) splitPartitions(ctx context.Context, topic string) (affected, ot
 		dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
 			switch {
 			case p.Topic != topic:
-			case filepath.Dir(p.Dir) == t.sickDisk.path:
+			case filepath.Dir(p.Dir) == t.sickDisk.Path:
 				affected = append(affected, p.Partition)
 			default:
 				others = append(others, p.Partition)
@@ -260,13 +262,13 @@ func (t *trial) close() (err error) {
 		l.stop()
 	}
 	for _, d := range t.disks {
-		d.heal()
+		d.Heal()
 	}
 	for node := 0; t.cluster != nil && node < nodes; node++ {
 		t.cluster.Kill(node)
 	}
 	for _, d := range t.disks {
-		err = errors.Join(err, d.close())
+		err = errors.Join(err, d.Close())
 	}
 	if err != nil {
 		return err

@@ -1,13 +1,18 @@
 //go:build linux
 
-package main
+// Package faultydisk mounts file systems whose device can hang or flush slowly. It needs root, /dev/fuse, loop devices
+// and mkfs.ext4. A hang ends by itself, and the device fails when the process that serves it ends.
+package faultydisk
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -18,30 +23,29 @@ import (
 )
 
 const (
-	diskBytes = 2 << 30
 	imageName = "image"
 	hangPoll  = 10 * time.Millisecond
 )
 
-// disk is ext4 on a block device that can hang or flush slowly, so that the page cache and the journal behave as on a
+// Disk is ext4 on a block device that can hang or flush slowly, so that the page cache and the journal behave as on a
 // real one. The device is a loop device over a FUSE file, whose content is in this process's memory.
-type disk struct {
+type Disk struct {
 	fs.Inode
 	content   []byte
 	flushTime atomic.Int64 // as a time.Duration
 	hangsTill atomic.Int64 // Unix nanoseconds
 	server    *fuse.Server
-	path      string // of the mounted file system
+	Path      string // of the mounted file system
 }
 
-// mountDisk creates a disk and mounts it at path.
-func mountDisk(path string) (*disk, error) {
-	content, err := unix.Mmap(-1, 0, diskBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+// Mount creates a disk of a size in bytes and mounts it at path.
+func Mount(path string, size int) (*Disk, error) {
+	content, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
 		return nil, err
 	}
 	_ = unix.Madvise(content, unix.MADV_DONTFORK) // only makes starting a process faster
-	d, device, root := &disk{content: content, path: path}, path+".device", &fs.Inode{}
+	d, device, root := &Disk{content: content, Path: path}, path+".device", &fs.Inode{}
 	err = errors.Join(os.MkdirAll(path, 0o755), os.MkdirAll(device, 0o755))
 	if err != nil {
 		return nil, err
@@ -70,10 +74,10 @@ func mountDisk(path string) (*disk, error) {
 	return d, command("mount", "-o", "loop,noinit_itable", image, path)
 }
 
-// close needs all users of the file system to have ended.
-func (d *disk) close() error {
-	d.heal()
-	err := command("umount", d.path)
+// Close needs all users of the file system to have ended.
+func (d *Disk) Close() error {
+	d.Heal()
+	err := command("umount", d.Path)
 	if err == nil {
 		err = d.server.Unmount()
 	}
@@ -83,50 +87,60 @@ func (d *disk) close() error {
 	return err
 }
 
-// hang makes all I/O wait. That ends by itself.
-func (d *disk) hang(span time.Duration) { d.hangsTill.Store(time.Now().Add(span).UnixNano()) }
+// Hang makes all I/O wait. That ends by itself.
+func (d *Disk) Hang(span time.Duration) { d.hangsTill.Store(time.Now().Add(span).UnixNano()) }
 
-func (d *disk) setFlushTime(took time.Duration) { d.flushTime.Store(int64(took)) }
+// SetFlushTime delays each cache flush.
+func (d *Disk) SetFlushTime(took time.Duration) { d.flushTime.Store(int64(took)) }
 
-func (d *disk) heal() {
-	d.hang(0)
-	d.setFlushTime(0)
+// Heal ends a hang and the delay of flushes.
+func (d *Disk) Heal() {
+	d.Hang(0)
+	d.SetFlushTime(0)
 }
 
-func (d *disk) awaitEndOfHang() {
+func (d *Disk) awaitEndOfHang() {
 	for time.Now().UnixNano() < d.hangsTill.Load() {
 		time.Sleep(hangPoll)
 	}
 }
 
 // Getattr implements fs.NodeGetattrer.
-func (d *disk) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	out.Mode, out.Size = 0o600, diskBytes
+func (d *Disk) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	out.Mode, out.Size = 0o600, uint64(len(d.content))
 	out.SetTimeout(time.Hour)
 	return 0
 }
 
 // Open implements fs.NodeOpener.
-func (d *disk) Open(context.Context, uint32) (fs.FileHandle, uint32, syscall.Errno) {
+func (d *Disk) Open(context.Context, uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	return nil, fuse.FOPEN_DIRECT_IO, 0
 }
 
 // Read implements fs.NodeReader.
-func (d *disk) Read(_ context.Context, _ fs.FileHandle, dst []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+func (d *Disk) Read(_ context.Context, _ fs.FileHandle, dst []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	d.awaitEndOfHang()
-	n := copy(dst, d.content[min(off, diskBytes):])
+	n := copy(dst, d.content[min(int(off), len(d.content)):])
 	return fuse.ReadResultData(dst[:n]), 0
 }
 
 // Write implements fs.NodeWriter.
-func (d *disk) Write(_ context.Context, _ fs.FileHandle, data []byte, off int64) (uint32, syscall.Errno) {
+func (d *Disk) Write(_ context.Context, _ fs.FileHandle, data []byte, off int64) (uint32, syscall.Errno) {
 	d.awaitEndOfHang()
-	return uint32(copy(d.content[min(off, diskBytes):], data)), 0
+	return uint32(copy(d.content[min(int(off), len(d.content)):], data)), 0
 }
 
 // Fsync implements fs.NodeFsyncer. The loop device calls it for each cache flush.
-func (d *disk) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
+func (d *Disk) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	d.awaitEndOfHang()
 	time.Sleep(time.Duration(d.flushTime.Load()))
 	return 0
+}
+
+func command(name string, args ...string) error {
+	out, err := exec.Command(name, args...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, out)
+	}
+	return nil
 }
