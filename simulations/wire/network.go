@@ -13,6 +13,7 @@ type Way struct {
 	Loss  float64       // the share that is lost by chance
 	Delay time.Duration // of every packet
 	Rate  int           // bytes a second; 0 is as fast as it goes
+	MTU   int           // larger packets are dropped, and their sender is not told; 0 is no limit
 }
 
 // slow reports whether packets wait.
@@ -101,7 +102,7 @@ func (w *Network) carry(from int) {
 func (w *Network) pass(from, to int, p []byte) {
 	w.mu.Lock()
 	way, l := w.ways[from][to], w.lanes[from][to]
-	lost := way.Cut || way.Loss > 0 && w.rng.Float64() < way.Loss
+	lost := way.Cut || way.MTU > 0 && len(p) > way.MTU || way.Loss > 0 && w.rng.Float64() < way.Loss
 	w.mu.Unlock()
 	switch {
 	case lost:

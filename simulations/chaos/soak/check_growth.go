@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
+	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/growth"
+)
+
+const (
+	// scratch begins the names that are used once.
+	scratch = "scratch-"
+	// processWarmup is how long a process may grow, and runWarmup how long stored data may: until the first of each
+	// thing has expired.
+	processWarmup, runWarmup = 150 * time.Second, retention + 4*time.Minute
+	mebibyte                 = 1 << 20
+)
+
+// A measure is a chart of the report. Unless its slack is 0, each of its lines must level off.
+type measure struct {
+	title  string
+	slack  float64
+	stored bool // outlives the processes
+}
+
+var (
+	latency       = measure{title: "Median produce latency, ms"}
+	worstLatency  = measure{title: "Longest wait for an acknowledgement, ms"}
+	resident      = measure{title: "Resident memory, MiB"}
+	heap          = measure{title: "Heap goal, MiB", slack: 8}
+	goroutines    = measure{title: "Goroutines", slack: 15}
+	descriptors   = measure{title: "File descriptors", slack: 20}
+	metricSeries  = measure{title: "Metric series", slack: 20}
+	metadataBytes = measure{title: "Metadata log, KiB", slack: 256}
+	objectCount   = measure{title: "Stored objects", slack: 100, stored: true}
+	objectBytes   = measure{title: "Stored KiB, except tables", slack: 4096, stored: true}
+
+	measures = []measure{
+		latency, worstLatency, resident, heap, goroutines, descriptors, metricSeries, metadataBytes, objectCount,
+		objectBytes,
+	}
+)
+
+func (t *watch) note(m measure, line string, value float64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.series[m] == nil {
+		t.series[m] = map[string][]growth.Point{}
+	}
+	t.series[m][line] = append(t.series[m][line], growth.Point{At: t.w.elapsed(), Value: value})
+}
+
+func (t *watch) sampleLatency() {
+	t.mu.Lock()
+	latencies := t.latencies
+	t.latencies = nil
+	t.mu.Unlock()
+	if len(latencies) > 0 {
+		slices.Sort(latencies)
+		t.note(latency, canary, latencies[len(latencies)/2].Seconds()*1000)
+		t.note(worstLatency, canary, latencies[len(latencies)-1].Seconds()*1000)
+	}
+}
+
+// sampleNodes gives each start of a node a line of its own.
+func (t *watch) sampleNodes() {
+	for _, n := range slices.Concat(t.w.prod.view().nodes, t.w.standby.view().nodes) {
+		body, err := t.w.get(httpclient.Network{Dial: t.w.site.dialOn(n.host)}, "http://"+metricsAddress+"/metrics")
+		if err != nil {
+			continue // it is down
+		}
+		metrics := map[string]float64{}
+		for row := range strings.Lines(string(body)) {
+			if last := strings.LastIndexByte(row, ' '); last > 0 && row[0] != '#' {
+				metrics[row[:last]], _ = strconv.ParseFloat(strings.TrimSpace(row[last:]), 64)
+			}
+		}
+		line := fmt.Sprintf("%s, start %d", n.name, n.starts)
+		t.note(resident, line, metrics["process_resident_memory_bytes"]/mebibyte)
+		t.note(heap, line, metrics["go_memstats_next_gc_bytes"]/mebibyte)
+		t.note(goroutines, line, metrics["go_goroutines"])
+		t.note(descriptors, line, metrics["process_open_fds"])
+		t.note(metricSeries, line, float64(len(metrics)))
+		if n.twoDisks {
+			t.note(metadataBytes, line, size(t.w.path(n.metadataDir(), "__cluster_metadata-0"))/1024)
+		}
+	}
+}
+
+func size(dir string) (bytes float64) {
+	files, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for _, name := range files {
+		if info, err := os.Stat(name); err == nil {
+			bytes += float64(info.Size())
+		}
+	}
+	return bytes
+}
+
+// sampleStore gives the tiered stores, the backups and the tables a line each. The table of orders keeps all its rows.
+func (t *watch) sampleStore() {
+	objects, err := t.w.site.list("")
+	if err != nil {
+		return // it is down
+	}
+	counts, bytes := map[string]float64{}, map[string]float64{}
+	for _, object := range objects {
+		area := object.Key[:strings.IndexAny(object.Key+"/", "-/")]
+		counts[area]++
+		bytes[area] += float64(object.Size)
+	}
+	delete(bytes, "lake")
+	for area, count := range counts {
+		t.note(objectCount, area, count)
+	}
+	for area, total := range bytes {
+		t.note(objectBytes, area, total/1024)
+	}
+}
+
+// churn uses a topic, a client ID, a transactional ID and a group once, so that whatever a broker keeps of them shows.
+// Faults make it fail, which leaves a topic for the next call to delete.
+func (c *cluster) churn() {
+	ctx, cancel := context.WithTimeout(c.w.ctx, 10*time.Second)
+	defer cancel()
+	name := fmt.Sprint(scratch, c.w.ledger.Number())
+	client := c.client("admin", name, kgo.TransactionalID(name), kgo.TransactionTimeout(5*time.Second))
+	defer client.Close()
+	context.AfterFunc(ctx, client.Close)
+	admin := kadm.NewClient(client)
+	topics, err := admin.ListTopics(ctx)
+	if err != nil {
+		return
+	}
+	used := slices.DeleteFunc(topics.Names(), func(topic string) bool { return !strings.HasPrefix(topic, scratch) })
+	_, _ = admin.DeleteTopics(ctx, used...)
+	_, err = admin.CreateTopic(ctx, 1, -1, nil, name)
+	if err != nil || client.BeginTransaction() != nil {
+		return
+	}
+	err = client.ProduceSync(ctx, &kgo.Record{Topic: name, Value: []byte(name)}).FirstErr()
+	if client.EndTransaction(ctx, kgo.TransactionEndTry(err == nil)) != nil {
+		return
+	}
+	var offsets kadm.Offsets
+	offsets.AddOffset(name, 0, 1, -1)
+	offsets.AddOffset(canary, 0, 0, -1) // outlives the topic, until it expires
+	if _, err := admin.CommitOffsets(ctx, name, offsets); err == nil {
+		c.w.watch.churned.Add(1)
+	}
+}
+
+// checkGrowth judges the lines that are long enough, and returns their number. Stored data is judged from the time
+// since which no operation has replaced it.
+func (t *watch) checkGrowth(steady time.Duration) (judged int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, m := range measures {
+		for _, line := range slices.Sorted(maps.Keys(t.series[m])) {
+			points := t.series[m][line]
+			from := points[0].At + processWarmup
+			if m.stored {
+				from = max(runWarmup, steady)
+			}
+			enough, err := growth.Judge(points, from, m.slack)
+			if m.slack == 0 || !enough {
+				continue
+			}
+			judged++
+			if err != nil {
+				t.w.report(leveling, "%s of %s: %v", m.title, line, err)
+			}
+		}
+	}
+	return judged
+}

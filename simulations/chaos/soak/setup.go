@@ -1,0 +1,122 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/growth"
+	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+)
+
+// setUp starts everything, with production on a binary.
+func (w *world) setUp(binary string) {
+	w.planted, w.ledger, w.expected = newPlanted(), ledger.New(), state{}
+	w.watch = &watch{
+		w: w, clientLog: w.openLog("go-clients"), healthLog: w.openLog("health"),
+		series: map[measure]map[string][]growth.Point{},
+	}
+	w.apps = w.newApps()
+	w.apps.pause()
+	w.startSite()
+	var hosts []int
+	for host := range productionHosts {
+		hosts = append(hosts, host+1)
+	}
+	w.prod = w.newCluster("production", binary, hosts...)
+	w.standby = w.newCluster("standby", w.binary, standbyHost)
+	w.plantSecrets()
+	w.tables = w.startTables()
+	together(w.compileJava, func() { w.shop = w.startShop() }, w.startProduction)
+	w.startStandby()
+
+	w.declared = w.newManifest()
+	w.prod.troupe("group alter workers -c share.auto.offset.reset=earliest -c share.isolation.level=read_committed")
+	w.apply("")
+	w.apps.useSchema()
+	w.startMirror()
+	w.apps.start(w.prod)
+	w.startWatching()
+	w.awaitChangelogs()
+	w.adopt("")
+	w.declared.expect(w.expected)
+	w.expectNodes()
+}
+
+func (w *world) plantSecrets() {
+	w.prod.troupe("cert init secure")
+	password, err := os.ReadFile(w.path("secure/admin.password"))
+	w.must(err)
+	w.planted.set("admin", strings.TrimSpace(string(password)))
+	for _, name := range []string{appUser, probeUser, intruder, databaseUser, "peer-secret", "backup-key", "card"} {
+		w.planted.set(name, newSecret())
+	}
+	for _, name := range []string{"admin", appUser, probeUser, intruder, databaseUser} {
+		w.write(name+".password", w.planted.get(name)+"\n")
+	}
+}
+
+func (w *world) startProduction() {
+	c := w.prod
+	c.settings = c.productionSettings()
+	if c.binary == w.binary {
+		maps.Copy(c.settings, tierNewTopics)
+	}
+	c.configure(nil)
+	c.bootstrap(w.firstSize, "start")
+	w.await(commands, "the Connect worker does not start", func() error {
+		return c.getJSON(workerPort, "/connectors", &[]string{})
+	})
+}
+
+func (w *world) startWatching() {
+	w.watch.startCanary()
+	go w.shop.change()
+	go every(w.ctx, 2*time.Second, w.watch.checkHealth)
+	go every(w.ctx, 3*time.Second, w.watch.sampleLatency)
+	go every(w.ctx, 5*time.Second, w.watch.sampleNodes)
+	go every(w.ctx, 15*time.Second, w.watch.sampleStore)
+	go every(w.ctx, 3*time.Second, w.prod.churn)
+	go every(w.ctx, 2*time.Second, w.standby.churn)
+	for host := 1; host <= spareHost; host++ {
+		go w.intrude(host)
+	}
+}
+
+// awaitChangelogs expects the topics that the running applications create.
+func (w *world) awaitChangelogs() {
+	changelogs := []string{"tally-sums-changelog"}
+	if w.apps.running.actors {
+		changelogs = append(changelogs, "bank-state-changelog")
+	}
+	for _, name := range changelogs {
+		w.await(health, fmt.Sprintf("no application creates %s", name), func() error {
+			return w.prod.query("topic describe " + name).err()
+		})
+		w.adopt("topic/"+name, "id/"+name, "config/"+name)
+	}
+}
+
+// tearDown ends what the end of the namespaces would leave behind.
+func (w *world) tearDown() {
+	for _, c := range []*cluster{w.prod, w.standby} {
+		if c == nil {
+			continue
+		}
+		for _, n := range c.nodes {
+			n.disk.Heal()
+			if n.process != nil {
+				n.process.kill()
+			}
+			_ = n.disk.Close()
+		}
+	}
+	if w.shop != nil {
+		w.shop.close()
+	}
+	if w.site != nil && w.site.store != nil {
+		w.site.server.Kill()
+	}
+}

@@ -1,0 +1,52 @@
+"""librdkafka's clients, with the lines of apps_external.go. Arguments: brokers, user, password."""
+
+import functools
+import sys
+import threading
+
+from confluent_kafka import Consumer, KafkaError, Message, Producer
+
+SETTINGS = {
+    "bootstrap.servers": sys.argv[1],
+    "security.protocol": "SASL_SSL",
+    "ssl.ca.location": "secure/ca.pem",
+    "sasl.mechanism": "SCRAM-SHA-256",
+    "sasl.username": sys.argv[2],
+    "sasl.password": sys.argv[3],
+}
+producer = Producer(SETTINGS | {"enable.idempotence": True})
+closing = threading.Event()
+
+
+def say(line: str) -> None:
+    sys.stdout.write(line + "\n")
+    sys.stdout.flush()
+
+
+def delivered(record: str, error: KafkaError | None, message: Message) -> None:
+    offset = message.offset()
+    say(f"failed {record} {error}" if error else f"sent {record} {-1 if offset is None else offset}")
+
+
+def consume() -> None:
+    consumer = Consumer(
+        SETTINGS | {"group.id": "librdkafka", "auto.offset.reset": "earliest", "session.timeout.ms": 12000}
+    )
+    consumer.subscribe(["orders"])
+    while not closing.is_set():
+        producer.poll(0)
+        message = consumer.poll(0.1)
+        if message is not None:
+            say(f"error {message.error()}" if message.error() else f"read {message.value().hex()}")
+    consumer.close()
+
+
+reader = threading.Thread(target=consume)
+reader.start()
+for line in sys.stdin:
+    record, partition, key, value = line.split()
+    callback = functools.partial(delivered, record)
+    producer.produce("orders", bytes.fromhex(value), key, partition=int(partition), on_delivery=callback)
+producer.flush()
+closing.set()
+reader.join()
