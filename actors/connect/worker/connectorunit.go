@@ -30,7 +30,7 @@ func (w *Worker) direct(name string, u *connectorUnit, e entry) {
 	warning := sync.OnceValue(func() string { return w.configWarnings(e.config) })
 	say := func(state State, trace string) {
 		a := Activity{State: state, Trace: trace, Version: plugin.Version, Warning: warning()}
-		w.say(connectorStatusKey+name, a)
+		w.publish(&u.status, connectorStatusKey+name, a)
 	}
 	u.restarts = restartsOf(e.config, w.Settings)
 	u.do = func(ctx context.Context) error {

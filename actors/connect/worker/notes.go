@@ -35,9 +35,10 @@ type notes struct {
 
 	mu      sync.RWMutex
 	ledger  ledger
-	next    map[place]int64 // offset behind what was read
-	live    bool            // the past is read
-	changed chan struct{}   // closed, and replaced, whenever something was read
+	next    map[place]int64   // offset behind what was read
+	writers map[string]string // the worker that has written the last record of each status key
+	live    bool              // the past is read
+	changed chan struct{}     // closed, and replaced, whenever something was read
 }
 
 type place struct {
@@ -49,7 +50,8 @@ type place struct {
 func openNotes(ctx context.Context, c *Config, wished func(wish)) (*notes, error) {
 	n := &notes{
 		configs: c.Settings["config.storage.topic"], statuses: c.Settings["status.storage.topic"], log: c.Log, wished: wished,
-		next: map[place]int64{}, changed: make(chan struct{}), configured: make(chan struct{}, 1), ended: make(chan struct{}),
+		writers: map[string]string{},
+		next:    map[place]int64{}, changed: make(chan struct{}), configured: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	if err := prepare(ctx, c); err != nil {
 		return nil, err
@@ -111,6 +113,7 @@ func (n *notes) take(fetches kgo.Fetches) (wishes []wish) {
 			signal(n.configured) // whoever hears it waits for mu
 		} else {
 			err = n.ledger.tell(string(r.Key), r.Value)
+			n.noteWriter(string(r.Key), r.Value)
 		}
 		if err != nil {
 			n.log.Warn("skipping an unrecognised record", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "err", err)

@@ -38,7 +38,7 @@ func (w *Worker) begin(l lease) {
 	u.restarts = restartsOf(e.applied, w.Settings)
 	plugin, _ := w.Config.Plugins.Connector(e.applied["connector.class"])
 	var hide secret.Hider
-	status := &taskStatus{publish: func(a Activity) { w.say(taskStatusKey+l.String(), a) }}
+	status := &taskStatus{publish: func(a Activity) { w.publish(&u.status, taskStatusKey+l.String(), a) }}
 	u.do = func(ctx context.Context) error {
 		s, h, err := w.spec(l.Connector, e.applied)
 		if err != nil {
@@ -92,7 +92,7 @@ func (w *Worker) finished(l lease, u *taskUnit, version string) {
 		if !look(w.notes, func(known *ledger) bool { e := known.find(l.Connector); return e != nil && l.Task < len(e.tasks) }) {
 			state = StateDestroyed
 		}
-		w.say(taskStatusKey+l.String(), Activity{State: state, Version: version})
+		w.publish(&u.status, taskStatusKey+l.String(), Activity{State: state, Version: version})
 		ctx, cancel := context.WithTimeout(context.Background(), sayWait)
 		defer cancel()
 		_ = w.notes.client.Flush(ctx)

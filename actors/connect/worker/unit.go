@@ -53,6 +53,8 @@ type unit struct {
 	restarts
 	do   func(context.Context) error // until ctx ends, or it fails
 	fail func(trace string, again time.Duration)
+	// status is what it has published last.
+	status ownStatus
 
 	stop  context.CancelCauseFunc
 	anew  chan struct{} // has one when somebody wants it started anew

@@ -116,6 +116,7 @@ func (w *Worker) join(ctx context.Context) error {
 	}
 	w.running.Go(func() { w.group.run(w.beside) })
 	w.running.Go(func() { w.tend(w.beside) })
+	w.running.Go(func() { w.restate(w.beside) })
 	var err error
 	select {
 	case <-w.begun:
