@@ -19,7 +19,8 @@ func newTopic(k kind, b *config.Broker, nodes int) protocol.NewTopic {
 		t.Configs = append(t.Configs, protocol.ConfigEntry{Key: key, Value: value})
 	}
 	set("cleanup.policy", "compact")
-	set("segment.bytes", strconv.FormatInt(b.Int(prefix+"segment.bytes"), 10))
+	const segmentBytesMin = 1 << 20 // of any topic; the broker's setting accepts less, with a warning
+	set("segment.bytes", strconv.FormatInt(max(b.Int(prefix+"segment.bytes"), segmentBytesMin), 10))
 	if k == groups {
 		set("compression.type", "producer")
 		return t

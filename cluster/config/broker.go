@@ -385,10 +385,16 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 		return b.connectionWarning(k.Name)
 	case b.icebergLacks(k.Name) != "":
 		return e.Key + " has no effect without " + b.icebergLacks(k.Name)
+	case isCoordinatorSegmentSize(k.Name) && b.Int(k.Name) < mib:
+		return e.Key + "=" + e.Value + " is treated as 1048576, the smallest segment.bytes"
 	case k.Name == "log.cleaner.threads" && b.Int(k.Name) > 1:
 		return e.Key + "=" + e.Value + " is treated as 1: one log is compacted at a time"
 	}
 	return b.Peer.unfinished(k.Name)
+}
+
+func isCoordinatorSegmentSize(name string) bool {
+	return name == "offsets.topic.segment.bytes" || name == "transaction.state.log.segment.bytes"
 }
 
 // Unhonoured says which settings, stored while running by a version that took them, would be refused now. They stay as they were, without
