@@ -230,7 +230,7 @@ func drainMoves(ctx context.Context, c *Client, s Cluster, l Layout, ids []proto
 			Next: "start the nodes that have the data; to give it up: troupe cluster remove-node ID --dry-run",
 		}
 	}
-	return planned.feasible(l, removed)
+	return planned.ofNodes().feasible(l, removed)
 }
 
 // candidates are the nodes that can be given replicas, but for some.

@@ -45,7 +45,7 @@ func (c *Client) RestoreRebalance(ctx context.Context, saved Moves) (Moves, erro
 		}
 		seen[at], moves[i].State, moves[i].pinning = true, MovePlanned, protocol.KeepPin
 	}
-	return moves, nil
+	return moves.ofNodes(), nil
 }
 
 func (c *Client) planRebalance(ctx context.Context, byLoad bool) (Moves, error) {
@@ -88,7 +88,7 @@ func (c *Client) planRebalance(ctx context.Context, byLoad bool) (Moves, error) 
 		id := protocol.TopicPartition{Topic: l.topics[m.Topic], Partition: m.Partition}
 		moves[i].Reason = cmp.Or(reasons[id], m.countReason(s.Nodes, removed))
 	}
-	moves, err = moves.feasible(l, removed)
+	moves, err = moves.ofNodes().feasible(l, removed)
 	moves, full := disks.fitting(moves)
 	return moves, cmp.Or(err, full)
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -22,14 +23,16 @@ type Move struct {
 	Replicas  []int32 `json:"replicas" doc:"current replicas, preferred leader first"`
 	Target    []int32 `json:"target" doc:"target replicas"`
 	Bytes     int64   `json:"bytes" doc:"to copy between nodes; -1 if the partition's size is unknown"`
-	State     string  `json:"state" doc:"planned, moving, moved, taken back (cancelled) or failed"`
+	State     string  `json:"state" doc:"planned, moving, moved, taken back (cancelled), deleted or failed"`
 	Error     string  `json:"error,omitempty"`
 	Reason    string  `json:"reason,omitempty" doc:"why a rebalance moves it"`
 
 	pinning protocol.Pinning
-	pinOnly bool      // done once it is accepted
-	size    int64     // of one replica, in bytes
-	seen    time.Time // when it was last known to be on its way
+	pinOnly bool // done once it is accepted
+	// incidental says that the move is for the sake of a node, so it is no failure if its topic is deleted.
+	incidental bool
+	size       int64     // of one replica, in bytes
+	seen       time.Time // when it was last known to be on its way
 }
 
 // States of a move.
@@ -39,6 +42,7 @@ const (
 	MoveDone      = "moved"
 	MoveCancelled = "taken back"
 	MoveFailed    = "failed"
+	MoveDeleted   = "deleted" // the topic was deleted during a drain or a rebalance
 )
 
 type Moves []Move
@@ -61,6 +65,14 @@ func (all Moves) Count(state string) (n int) {
 		}
 	}
 	return n
+}
+
+// ofNodes marks the moves as incidental.
+func (all Moves) ofNodes() Moves {
+	for i := range all {
+		all[i].incidental = true
+	}
+	return all
 }
 
 // added are the nodes that are to get a replica.
@@ -212,6 +224,10 @@ func (m *Move) addTo(req *kmsg.AlterPartitionAssignmentsRequest) {
 
 // fail notes why a partition does not move.
 func (m *Move) fail(bad *failed, err error, message string) {
+	if m.incidental && errors.Is(err, kerr.UnknownTopicOrPartition) {
+		m.State = MoveDeleted
+		return
+	}
 	m.State = MoveFailed
 	m.Error = bad.addOf("partition", fmt.Sprintf("%s:%d", m.Topic, m.Partition), err, message).Error
 }

@@ -3,10 +3,12 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -97,8 +99,11 @@ func (t *throttle) alterBrokers(ctx context.Context, op kadm.IncrementalOp, valu
 	return altered(t.client.Admin.AlterBrokerConfigs(ctx, changes, t.brokers...))
 }
 
+// alterTopics ignores the topics that have been deleted, whose moves say so.
 func (t *throttle) alterTopics(ctx context.Context, changes []kadm.AlterConfig, topics ...string) error {
-	return altered(t.client.Admin.AlterTopicConfigs(ctx, changes, topics...))
+	rows, err := t.client.Admin.AlterTopicConfigs(ctx, changes, topics...)
+	deleted := func(row kadm.AlterConfigsResponse) bool { return errors.Is(row.Err, kerr.UnknownTopicOrPartition) }
+	return altered(slices.DeleteFunc(rows, deleted), err)
 }
 
 // altered is the first thing that was wrong.
