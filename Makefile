@@ -240,6 +240,17 @@ chaos: bin/troupe  ## long runs of kills and network faults against real process
 	CHAOS_KILLS=100 CLUSTER_KILLS=30 CONTROLLER_KILLS=30 SCHEMA_KILLS=50 NETWORK_SPAN=30m \
 		TEST_BINARY='$(CURDIR)/bin/troupe' $(GO) test -count=1 -timeout 3h -p 1 -v ./simulations/chaos/...
 
+# The run begins on the last release. With SOAKBINARY=$(lastword $(RELEASES)) SOAKFROM=, it stays on that.
+SOAKTIME   ?= 45m
+SEED       ?= 1
+SOAKBINARY ?= bin/troupe
+SOAKFROM   ?= $(lastword $(RELEASES))
+.PHONY: soak
+soak: bin/troupe $(SOAKFROM)  ## every feature on, under runbooks and faults; needs root (SOAKTIME=45m SEED=1 STEPS=a,b)
+	$(FASTGO) build -o bin/soak ./simulations/chaos/soak
+	PATH="$$PATH:/usr/sbin:/sbin" bin/soak -troupe '$(SOAKBINARY)' -release '$(SOAKFROM)' -jar-cache '$(CACHE)/java' \
+		-seed $(SEED) -time $(SOAKTIME) -steps '$(STEPS)' $(SOAKFLAGS)
+
 # Not in CI: the cross-compilation alone takes minutes.
 .PHONY: test-arm64
 test-arm64:  ## three arm64 brokers under qemu-user: produce, kill nodes, consume

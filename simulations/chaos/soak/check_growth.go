@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,7 +32,7 @@ const (
 type measure struct {
 	title  string
 	slack  float64
-	stored bool // outlives the processes
+	stored bool // follows the retention of the records, not the age of a process
 }
 
 var (
@@ -40,15 +41,16 @@ var (
 	resident      = measure{title: "Resident memory, MiB"}
 	heap          = measure{title: "Heap goal, MiB", slack: 8}
 	goroutines    = measure{title: "Goroutines", slack: 15}
-	descriptors   = measure{title: "File descriptors", slack: 20}
+	descriptors   = measure{title: "File descriptors, except those of segments", slack: 20}
+	segmentFiles  = measure{title: "Open files of segments", slack: 100, stored: true}
 	metricSeries  = measure{title: "Metric series", slack: 20}
 	metadataBytes = measure{title: "Metadata log, KiB", slack: 256}
 	objectCount   = measure{title: "Stored objects", slack: 100, stored: true}
 	objectBytes   = measure{title: "Stored KiB, except tables", slack: 4096, stored: true}
 
 	measures = []measure{
-		latency, worstLatency, resident, heap, goroutines, descriptors, metricSeries, metadataBytes, objectCount,
-		objectBytes,
+		latency, worstLatency, resident, heap, goroutines, descriptors, segmentFiles, metricSeries, metadataBytes,
+		objectCount, objectBytes,
 	}
 )
 
@@ -90,12 +92,30 @@ func (t *watch) sampleNodes() {
 		t.note(resident, line, metrics["process_resident_memory_bytes"]/mebibyte)
 		t.note(heap, line, metrics["go_memstats_next_gc_bytes"]/mebibyte)
 		t.note(goroutines, line, metrics["go_goroutines"])
-		t.note(descriptors, line, metrics["process_open_fds"])
+		segments, others := openFiles(n.process.cmd.Process.Pid)
+		t.note(segmentFiles, line, segments)
+		t.note(descriptors, line, others)
 		t.note(metricSeries, line, float64(len(metrics)))
 		if n.twoDisks {
 			t.note(metadataBytes, line, size(t.w.path(n.metadataDir(), "__cluster_metadata-0"))/1024)
 		}
 	}
+}
+
+// segmentFile does not match a file that is open although it has been deleted.
+var segmentFile = regexp.MustCompile(`/\d{20}\.\w+$`)
+
+// openFiles counts those of segments apart, since they follow the retention of the topics.
+func openFiles(pid int) (segments, others float64) {
+	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
+	for _, link := range links {
+		if target, _ := os.Readlink(link); segmentFile.MatchString(target) {
+			segments++
+		} else {
+			others++
+		}
+	}
+	return segments, others
 }
 
 func size(dir string) (bytes float64) {
@@ -171,7 +191,7 @@ func (t *watch) checkGrowth(steady time.Duration) (judged int) {
 			points := t.series[m][line]
 			from := points[0].At + processWarmup
 			if m.stored {
-				from = max(runWarmup, steady)
+				from = max(from, runWarmup, steady)
 			}
 			enough, err := growth.Judge(points, from, m.slack)
 			if m.slack == 0 || !enough {

@@ -178,7 +178,7 @@ func (g *generation) checkGroup(group string) {
 		defer r.mu.Unlock()
 		missing := slices.DeleteFunc(slices.Clone(g.due), func(id int64) bool { return r.ids[id] })
 		if len(missing) > 0 {
-			return fmt.Errorf("it lacks %d of %d, such as record %d", len(missing), len(g.due), missing[0])
+			return fmt.Errorf("it lacks %d of %d, such as %s", len(missing), len(g.due), g.w.ledger.Describe(missing[0]))
 		}
 		defer clear(r.ids)
 		for id := range r.ids {

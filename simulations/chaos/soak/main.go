@@ -57,7 +57,7 @@ func parseFlags(ctx context.Context) (o options, err error) {
 	flag.StringVar(&o.binary, "troupe", "bin/troupe", "the troupe `binary` to test")
 	flag.StringVar(&o.release, "release", "", "the `binary` of the last release, on which the run begins")
 	flag.StringVar(&o.jars, "jar-cache", "bin/java", "the `directory` for Apache Kafka's jars")
-	flag.StringVar(&o.out, "out", "bin/soak", "the `directory` for a subdirectory with the logs and the report")
+	flag.StringVar(&o.out, "out", "bin/soak-runs", "the `directory` for a subdirectory with the logs and the report")
 	flag.StringVar(&o.coverage, "coverage", "", "a `file` with the pairs of earlier runs, to which this one adds")
 	flag.Uint64Var(&o.seed, "seed", 1, "the seed of the operator and the faults")
 	flag.DurationVar(&o.length, "time", 45*time.Minute, "after which no further operation begins")

@@ -160,7 +160,7 @@ func (w *world) apply(flags string) {
 	text, err := w.declared.yaml()
 	w.must(err)
 	w.write("cluster.yaml", text)
-	w.prod.troupe("apply -f cluster.yaml --registry %s %s", w.prod.registry(), flags)
-	w.prod.troupe("diff -f cluster.yaml --registry %s", w.prod.registry())
+	w.prod.troupe("apply -f cluster.yaml --registry %s %s %s", w.prod.registry(), w.applyFlags, flags)
+	w.prod.troupe("diff -f cluster.yaml --registry %s %s", w.prod.registry(), w.applyFlags)
 	w.declared.expect(w.expected)
 }

@@ -24,10 +24,10 @@ type step struct {
 }
 
 var operations = []*step{
-	{name: "apply-unchanged", run: (*world).applyUnchanged, gentle: true},
-	{name: "apply-changed", run: (*world).applyChanged, gentle: true},
+	{name: "apply-unchanged", run: (*world).applyUnchanged, gentle: true, onRelease: true},
+	{name: "apply-changed", run: (*world).applyChanged, gentle: true, onRelease: true},
 	{name: "restart", run: (*world).restart, onRelease: true},
-	{name: upgrade, run: (*world).upgrade, possible: func(w *world) bool { return w.prod.binary != w.binary }},
+	{name: upgrade, run: (*world).upgrade, possible: (*world).beforeUpgrade},
 	{name: "add-node", run: (*world).addNode, onRelease: true,
 		possible: func(w *world) bool { return len(w.prod.nodes) < nodesMax }},
 	{name: "drain-node", run: (*world).drainNode, onRelease: true,
@@ -35,10 +35,10 @@ var operations = []*step{
 	{name: "replace-node", run: (*world).replaceNode, onRelease: true},
 	{name: "replace-disk", run: (*world).replaceDisk, onRelease: true},
 	{name: "rotate-certificates", run: (*world).rotateCertificates, gentle: true, onRelease: true},
-	{name: "rotate-passwords", run: (*world).rotatePasswords, gentle: true},
-	{name: "rotate-keys", run: (*world).rotateKeys},
+	{name: "rotate-passwords", run: (*world).rotatePasswords, gentle: true, onRelease: true},
+	{name: "rotate-keys", run: (*world).rotateKeys, onRelease: true},
 	{name: "move-store", run: (*world).moveStore},
-	{name: "restore-topic", run: (*world).restoreTopic},
+	{name: "restore-topic", run: (*world).restoreTopic, onRelease: true},
 	{name: "restore-cluster", run: (*world).restoreCluster},
 	{name: "branch", run: (*world).branch, gentle: true},
 	{name: "migrate", run: (*world).migrate, gentle: true},

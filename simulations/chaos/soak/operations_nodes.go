@@ -22,10 +22,13 @@ func (w *world) restart() {
 	c.troupe("cluster maintenance %d --end", n.id)
 }
 
+func (w *world) beforeUpgrade() bool { return w.prod.binary != w.binary }
+
 // upgrade is the rolling upgrade of docs/upgrades.md. The new settings follow at the next restart of each node.
 func (w *world) upgrade() {
 	c := w.prod
 	c.use(w.binary)
+	w.applyFlags = ""
 	c.roll(c.awaitHealth)
 	c.troupe("cluster upgrade --dry-run")
 	c.troupe("cluster upgrade")

@@ -72,7 +72,7 @@ func (w *world) rotatePasswords() {
 // rotateKeys rotates the backup's key as in docs/backup.md, and sometimes peer.secret as in docs/security.md.
 func (w *world) rotateKeys() {
 	c := w.prod
-	if w.rng.IntN(4) == 0 {
+	if w.rng.IntN(4) == 0 || w.beforeUpgrade() { // the last release pauses its backup for a new key
 		old, fresh := c.settings["peer.secret"], newSecret()
 		w.planted.set("peer-secret", fresh)
 		for _, round := range [][2]string{{old, fresh}, {fresh, old}, {fresh, ""}} {

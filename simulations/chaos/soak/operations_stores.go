@@ -53,6 +53,9 @@ func (w *world) moveBackup() {
 func (w *world) restoreTopic() {
 	c := w.prod
 	topic := pick(w, orders, orders, payments, items, totals)
+	if w.beforeUpgrade() {
+		topic = orders // the last release changes the settings of a topic that is not tiered
+	}
 	w.apps.stop()
 	c.awaitPoint()
 	c.troupe("topic delete %s --yes", topic)
@@ -88,7 +91,7 @@ func (c *cluster) lastPointOf(topic string) string {
 	return fmt.Sprint(" --point ", last)
 }
 
-var pointNumber = regexp.MustCompile(`point (\d+)`)
+var pointNumber = regexp.MustCompile(`(\d+) \(`)
 
 // restoreCluster loses all nodes while the applications write, and follows "The cluster is lost" in docs/backup.md.
 func (w *world) restoreCluster() {
@@ -111,6 +114,7 @@ func (w *world) restoreCluster() {
 	w.ledger.Rewind(safe, c.awaitLogs())
 	w.settle(c)
 	w.apps.start(c)
+	c.awaitWorkers()
 	w.renameTables(orders, items)
 	c.awaitPoint()
 
@@ -119,7 +123,7 @@ func (w *world) restoreCluster() {
 		w.site.remove(directory)
 	}
 	w.expectNodes()
-	w.adopt("cluster-id", "owned/cluster/backup.series")
+	w.adopt("cluster-id", "id/__", "owned/cluster/backup.series")
 	w.replaceMirror()
 }
 

@@ -93,7 +93,7 @@ func (r *runner) stopped() bool { return r.ctx.Err() != nil || r.found() > 0 && 
 func (r *runner) play() string {
 	steps := r.steps
 	if len(steps) == 0 && r.release != "" {
-		steps = []string{r.beforeUpgrade(), upgrade}
+		steps = []string{r.planOnRelease(), upgrade}
 	}
 	binary := r.binary
 	if slices.Contains(steps, upgrade) {
@@ -123,8 +123,8 @@ func (r *runner) play() string {
 	return r.conclude()
 }
 
-// beforeUpgrade chooses the operation for the last release.
-func (r *runner) beforeUpgrade() string {
+// planOnRelease chooses the operation for the last release.
+func (r *runner) planOnRelease() string {
 	possible := slices.DeleteFunc(slices.Clone(operations), func(s *step) bool { return !s.onRelease })
 	r.planner.Shuffle(len(possible), func(i, j int) { possible[i], possible[j] = possible[j], possible[i] })
 	times := func(s *step) int { return r.total[pairs.Pair{First: s.name, Second: upgrade}] }

@@ -34,7 +34,13 @@ func (w *world) setUp(binary string) {
 
 	w.declared = w.newManifest()
 	w.prod.troupe("group alter workers -c share.auto.offset.reset=earliest -c share.isolation.level=read_committed")
+	if w.prod.old {
+		w.applyFlags = "--ignore-setting backup.series"
+	}
 	w.apply("")
+	if !w.beforeUpgrade() {
+		w.applyFlags = ""
+	}
 	w.apps.useSchema()
 	w.startMirror()
 	w.apps.start(w.prod)
@@ -61,13 +67,18 @@ func (w *world) plantSecrets() {
 func (w *world) startProduction() {
 	c := w.prod
 	c.settings = c.productionSettings()
-	if c.binary == w.binary {
+	if !w.beforeUpgrade() {
 		maps.Copy(c.settings, tierNewTopics)
 	}
 	c.configure(nil)
 	c.bootstrap(w.firstSize, "start")
-	w.await(commands, "the Connect worker does not start", func() error {
-		return c.getJSON(workerPort, "/connectors", &[]string{})
+	c.awaitWorkers()
+}
+
+// awaitWorkers waits for the Connect workers of a new cluster, which start after their brokers.
+func (c *cluster) awaitWorkers() {
+	c.w.await(commands, "the Connect worker does not start", func() error {
+		return c.query("export --kind connector").err()
 	})
 }
 

@@ -50,6 +50,8 @@ type world struct {
 	shop     *shop
 	tables   *tables
 	watch    *watch
+	// applyFlags avoid a fault of the last release, during the set-up and before an upgrade.
+	applyFlags string
 	// keyRotated is when the last rotation of the backup's key ended.
 	keyRotated time.Time
 

@@ -16,11 +16,12 @@ SETTINGS = {
 }
 producer = Producer(SETTINGS | {"enable.idempotence": True})
 closing = threading.Event()
+output = threading.Lock()
 
 
 def say(line: str) -> None:
-    sys.stdout.write(line + "\n")
-    sys.stdout.flush()
+    with output:
+        print(line, flush=True)
 
 
 def delivered(record: str, error: KafkaError | None, message: Message) -> None:
