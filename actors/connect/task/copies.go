@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -100,9 +101,12 @@ func reportAbandoned(log *slog.Logger, was string, former []string, found map[st
 	return now
 }
 
+// deniedPause is the time until a topic is requested again after a denial, each of which is in the audit log.
+const deniedPause = time.Minute
+
 // topicIDsOf returns connect.SourceTask.TopicIDs.
 func topicIDsOf(s Spec, client *kgo.Client) func(context.Context, []string) (map[string][16]byte, error) {
-	var denied sync.Map // each request for such a topic would be in the audit log
+	var denied sync.Map // the time.Time of each topic's last denial
 	return func(ctx context.Context, topics []string) (map[string][16]byte, error) {
 		steps, err := stepsOf(&s)
 		if err != nil {
@@ -114,7 +118,7 @@ func topicIDsOf(s Spec, client *kgo.Client) func(context.Context, []string) (map
 		}
 		request := kmsg.NewPtrMetadataRequest()
 		for target := range groups {
-			if _, ok := denied.Load(target); !ok {
+			if at, ok := denied.Load(target); !ok || time.Since(at.(time.Time)) >= deniedPause {
 				request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &target})
 			}
 		}
@@ -130,7 +134,7 @@ func topicIDsOf(s Spec, client *kgo.Client) func(context.Context, []string) (map
 			switch {
 			case t.Topic == nil:
 			case t.ErrorCode == kerr.TopicAuthorizationFailed.Code:
-				denied.Store(*t.Topic, true)
+				denied.Store(*t.Topic, time.Now())
 			case t.TopicID != [16]byte{}:
 				for _, topic := range groups[*t.Topic] {
 					ids[topic] = t.TopicID

@@ -2,6 +2,7 @@ package refresh
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -18,9 +19,10 @@ const (
 
 // lookup finds out which tables have copies. Only the first one of a task delays a poll.
 type lookup struct {
-	began  time.Time
-	idsDue time.Time
-	result chan found // nil unless one is in flight
+	tooMany bool // the status has that warning
+	began   time.Time
+	idsDue  time.Time
+	result  chan found // nil unless one is in flight
 }
 
 // found is the result of a lookup.
@@ -59,6 +61,22 @@ func (t *Tracker) Look(ctx context.Context) {
 		t.follow(topic, tb)
 	}
 	t.followTopicIDs(result.ids)
+	t.warnOfTooManyTables(len(result.copies) > 0 && len(t.tables) > capturedMax)
+}
+
+var tooManyTables = fmt.Sprintf("the connector captures more than %d tables, so an Iceberg copy can differ unnoticed "+
+	"after its topic is restored or created again, its table is included again, or its key moves: use several "+
+	"connectors", capturedMax)
+
+func (t *Tracker) warnOfTooManyTables(now bool) {
+	was := t.lookup.tooMany
+	t.lookup.tooMany = now
+	if now && !was {
+		connect.Warn(t.task.Log, "%s", tooManyTables)
+	}
+	if was && !now {
+		connect.Resolve(t.task.Log, tooManyTables)
+	}
 }
 
 func (t *Tracker) beginLookup(ctx context.Context) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -255,6 +256,29 @@ func TestTheCopyHearsOfATableThatWasDroppedWhileTheTaskWasStopped(t *testing.T) 
 		p.send(out)
 		if p.opened <= p.swept || len(p.copied) != 1 || p.Next() != nil {
 			t.Errorf("generation %d of %d, rows %v", p.swept, p.opened, p.copied)
+		}
+	})
+}
+
+func TestMoreTablesThanAreTrackedGiveAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(connect.Config{"topic.prefix": "db"})
+		var log strings.Builder
+		p.task.Log = slog.New(slog.NewTextHandler(&log, nil))
+		for _, tables := range []int{capturedMax, capturedMax + 1} {
+			names := []Name{orders}
+			for i := range tables - 1 {
+				names = append(names, Name{"public", fmt.Sprint("t", i)})
+			}
+			p.Capture(t.Context(), names)
+			for range 3 {
+				time.Sleep(lookupEvery)
+				p.Look(t.Context())
+			}
+			synctest.Wait()
+			if warned := strings.Contains(log.String(), tooManyTables); warned != (tables > capturedMax) {
+				t.Errorf("%d tables: warned %v", tables, warned)
+			}
 		}
 	})
 }
