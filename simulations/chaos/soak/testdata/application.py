@@ -30,15 +30,20 @@ def delivered(record: str, error: KafkaError | None, message: Message) -> None:
 
 
 def consume() -> None:
-    consumer = Consumer(
-        SETTINGS | {"group.id": "librdkafka", "auto.offset.reset": "earliest", "session.timeout.ms": 12000}
-    )
+    group = {"group.id": "librdkafka", "auto.offset.reset": "earliest", "session.timeout.ms": 12000}
+    # With the automatic store, close() commits a prefetched transaction marker, and so skips the records before it.
+    consumer = Consumer(SETTINGS | group | {"enable.auto.offset.store": False})
     consumer.subscribe(["orders"])
     while not closing.is_set():
         producer.poll(0)
         message = consumer.poll(0.1)
-        if message is not None:
-            say(f"error {message.error()}" if message.error() else f"read {message.value().hex()}")
+        if message is None:
+            continue
+        if message.error():
+            say(f"error {message.error()}")
+            continue
+        say(f"read {message.value().hex()}")
+        consumer.store_offsets(message)
     consumer.close()
 
 
