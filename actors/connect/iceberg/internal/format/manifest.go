@@ -57,9 +57,16 @@ func (m *Metadata) EncodeManifest(path string, s *Snapshot, entries []Entry) ([]
 	var records []object
 	for i := range entries {
 		e := &entries[i]
+		if e.Content < Data {
+			return nil, Manifest{}, fmt.Errorf("the file %s has the invalid content type %d", e.Path, e.Content)
+		}
 		partition := object{}
 		for j, f := range spec.Fields {
 			e.Partition[j] = partitionValue(e.Partition[j], kinds[j])
+			if !isPartitionValue(e.Partition[j], kinds[j]) {
+				return nil, Manifest{}, fmt.Errorf("the partition field %s of the file %s is not of type %s",
+					f.Name, e.Path, kinds[j])
+			}
 			partition[avroName(f)] = e.Partition[j]
 		}
 		file := object{
@@ -120,7 +127,8 @@ func summarize(entries []Entry, s *Snapshot) object {
 	return record
 }
 
-// partitionValue undoes the Avro library's logical types, and follows a promotion of the source column.
+// partitionValue undoes the Avro library's logical types, and follows a promotion of the source column. It also
+// converts a value that another engine has stored with a different Avro type, if nothing is lost.
 func partitionValue(v any, kind Kind) any {
 	switch v := v.(type) {
 	case time.Time:
@@ -129,11 +137,34 @@ func partitionValue(v any, kind Kind) any {
 		}
 		return v.UnixMicro()
 	case int32:
-		if kind == Long {
+		if kind == Long || kind == Timestamp || kind == TimestampTZ {
 			return int64(v)
+		}
+	case int64:
+		if (kind == Int || kind == Date) && v == int64(int32(v)) {
+			return int32(v)
+		}
+	case []byte:
+		if kind == String {
+			return string(v)
 		}
 	}
 	return v
+}
+
+// isPartitionValue reports whether v is null, or has the Go type of the kind.
+func isPartitionValue(v any, kind Kind) bool {
+	switch v.(type) {
+	case bool:
+		return kind == Boolean
+	case int32:
+		return kind == Int || kind == Date
+	case int64:
+		return kind == Long || kind == Timestamp || kind == TimestampTZ
+	case string:
+		return kind == String
+	}
+	return v == nil
 }
 
 // DecodeManifest returns the entries that are not Deleted.

@@ -53,6 +53,16 @@ type Field struct {
 	Doc      string `json:"doc,omitempty"`
 }
 
+// UnmarshalJSON refuses a field without a type, which would be written back as a type that no reader knows.
+func (f *Field) UnmarshalJSON(b []byte) error {
+	type plain Field
+	err := json.Unmarshal(b, (*plain)(f))
+	if err == nil && f.Type.Kind == "" {
+		return fmt.Errorf("the field %.200q has no type", f.Name)
+	}
+	return err
+}
+
 // Schema is one version of a table's columns.
 type Schema struct {
 	Type        Kind    `json:"type"` // always Struct
