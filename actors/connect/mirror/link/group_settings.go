@@ -14,10 +14,15 @@ import (
 
 const groupSettingPrefix = "group/"
 
-// splitGroupSetting splits group/GROUP/KEY. A group ID can contain slashes, but a key cannot.
+// splitGroupSetting splits group/GROUP/KEY. A group ID can contain slashes, but a key cannot. The key is
+// empty for a name of another form.
 func splitGroupSetting(name string) (group, key string) {
-	slash := strings.LastIndexByte(name, '/')
-	return name[len(groupSettingPrefix):slash], name[slash+1:]
+	rest, ok := strings.CutPrefix(name, groupSettingPrefix)
+	slash := strings.LastIndexByte(rest, '/')
+	if !ok || slash < 0 {
+		return "", ""
+	}
+	return rest[:slash], rest[slash+1:]
 }
 
 // groupSettings returns the explicit settings of groups, and adds the groups that cannot be described to failures.
@@ -46,8 +51,10 @@ func (l *Link) syncGroupSettings(ctx context.Context, _ *view, apply bool) (out 
 		return nil, err
 	}
 	for _, name := range l.store.Names(keyOwned + "setting/") {
-		group, _ := splitGroupSetting(name)
-		groups = append(groups, group)
+		group, key := splitGroupSetting(name)
+		if key != "" {
+			groups = append(groups, group)
+		}
 	}
 	groups = slices.DeleteFunc(collect.Union(groups), func(name string) bool { return !l.wantsGroup(name) })
 	if len(groups) == 0 {

@@ -21,6 +21,9 @@ func (r *rollback) replayOf(ctx context.Context, n *lane) (state replay.Progress
 	}
 	id := idText(n.SourceLog.Topic.ID)
 	if r.store.Get(partitionKey(keyRollback, n.SourceLog.Key()), &state) && state.SourceID == id {
+		if state.Positions == nil {
+			state.Positions = map[int64]int64{}
+		}
 		return state, nil
 	}
 	state = replay.Progress{

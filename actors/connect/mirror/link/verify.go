@@ -45,7 +45,7 @@ func (l *Link) Verify(ctx context.Context, opts VerifyOptions) (out Items, _ err
 	for _, p := range pairs {
 		var r verified
 		l.store.Get(keyVerified+p.name, &r)
-		if !opts.Resume || r.TopicID != idText(p.target.ID) {
+		if !opts.Resume || r.TopicID != idText(p.target.ID) || r.Ends == nil {
 			r = verified{idText(p.target.ID), map[int32]int64{}}
 		}
 		records[keyVerified+p.name], out = r, append(out, item(KindRecords, p.name))

@@ -49,9 +49,12 @@ func (f Facts) Owned() bool {
 	return !f.Active && (!f.Record.InUse || len(f.Target) == 0)
 }
 
+// hasPartition reports whether the topic has a partition. A stored record may name any number.
+func (f Facts) hasPartition(p int32) bool { return p >= 0 && int(p) < len(f.Partitions) }
+
 // effective accounts for retention, which advances the start offset of a share-partition.
 func (f Facts) effective(p int32, offset int64) int64 {
-	if f.Record.Share && int(p) < len(f.Partitions) {
+	if f.Record.Share && f.hasPartition(p) {
 		return max(offset, f.Partitions[p].Source.Start, f.Partitions[p].Target.Start)
 	}
 	return offset
@@ -63,7 +66,7 @@ func (f Facts) wanted() (out clusterapi.Positions, short string) {
 	out = clusterapi.Positions{}
 	for _, p := range collect.SortedKeys(f.Source) {
 		at := f.Source[p]
-		if int(p) >= len(f.Partitions) {
+		if !f.hasPartition(p) {
 			continue // left from a deleted topic
 		}
 		n := f.Partitions[p]

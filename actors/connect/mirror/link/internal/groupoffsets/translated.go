@@ -34,7 +34,7 @@ func (f TranslatedFacts) Decide() Decision {
 	}
 	d := Decision{State: itemstate.Copied, Follow: true, Want: clusterapi.Positions{}}
 	for _, p := range collect.SortedKeys(f.Source) {
-		if int(p) >= len(f.Partitions) {
+		if !f.hasPartition(p) {
 			continue // left from a deleted topic
 		}
 		has, exists := f.Target[p]
