@@ -33,13 +33,33 @@ func RestoreDefaults(v config.Values) (out []protocol.ConfigEntry) {
 // others.
 func Restorable(r image.Record) bool {
 	switch r := r.(type) {
-	case *image.ScramCredentialSet, *image.TokenSet, *image.ACLAdded, *image.QuotaChanged:
+	case *image.ScramCredentialSet, *image.TokenSet, *image.ACLAdded:
 		return true
+	case *image.QuotaChanged:
+		return r.Key >= 0 && r.Key < protocol.QuotaKeys
 	case *image.ConfigChanged:
 		return r.Resource == protocol.ResourceGroup || r.Resource == protocol.ResourceMetrics ||
 			r.Resource == protocol.ResourceBroker && r.Name == "" && !configrules.Cluster(r.Key).Finding
 	}
 	return false
+}
+
+// RestorableRecords returns the Restorable records of a backup, with each ACL once. Unlike the others, they can be
+// applied to the image of a new cluster.
+func RestorableRecords(records []image.Record) (out []image.Record) {
+	seen := map[protocol.ACL]bool{}
+	for _, r := range records {
+		if added, ok := r.(*image.ACLAdded); ok {
+			if seen[added.ACL] {
+				continue
+			}
+			seen[added.ACL] = true
+		}
+		if Restorable(r) {
+			out = append(out, r)
+		}
+	}
+	return out
 }
 
 // beginRestore decides BeginRestore. A refused command changes nothing.
@@ -124,7 +144,7 @@ func (d *decider) restoreCluster(c *protocol.BeginRestore) protocol.Fault {
 	if err != nil {
 		return fault(protocol.InvalidRequest, "The metadata of the backup cannot be read: "+err.Error())
 	}
-	d.add(slices.DeleteFunc(records, func(r image.Record) bool { return !Restorable(r) })...)
+	d.add(RestorableRecords(records)...)
 	// The original may still run, or have run for longer than its last restore point.
 	d.reserveProducerIDs(&protocol.ReserveProducerIDs{Above: max(c.NextProducerID, 0)})
 	d.img, _ = d.img.Apply(d.img.MetadataOffset+1, d.records)

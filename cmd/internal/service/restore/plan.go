@@ -251,9 +251,10 @@ func (p *planner) warnOfChanges(t selection) {
 }
 
 func (p *planner) describeCluster() {
-	img, _ := image.Empty().Apply(0, p.source.Metadata)
+	records := controller.RestorableRecords(p.source.Metadata)
+	img, _ := image.Empty().Apply(0, records)
 	p.Users = len(img.ScramUsers())
-	for _, r := range p.source.Metadata {
+	for _, r := range records {
 		switch r.(type) {
 		case *image.ACLAdded:
 			p.ACLs++
