@@ -13,8 +13,10 @@ func CanonicalJSON(document string) string {
 		switch v := value.(type) {
 		case json.Number:
 			if _, exponent, _ := strings.Cut(strings.ToLower(string(v)), "e"); len(exponent) < 5 {
-				exact, _ := new(big.Rat).SetString(string(v))
-				return "number " + exact.String()
+				exact, ok := new(big.Rat).SetString(string(v))
+				if ok {
+					return "number " + exact.String()
+				}
 			}
 		case string:
 			return "text " + v
