@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect/internal/zombies"
@@ -21,6 +22,8 @@ type office struct {
 	topic  string
 	client *kgo.Client
 	over   atomic.Bool // somebody else may lead
+	// expired says that the brokers have forgotten the transactional ID, as they do after a week without a change.
+	expired atomic.Bool
 }
 
 func takeOffice(ctx context.Context, c *Config) (*office, error) {
@@ -58,6 +61,7 @@ func (o *office) write(ctx context.Context, records ...record) error {
 	}
 	if err != nil {
 		o.over.Store(true)
+		o.expired.Store(errors.Is(err, kerr.InvalidProducerIDMapping))
 		return fmt.Errorf("writing to topic %s: %w", o.topic, err)
 	}
 	return nil

@@ -48,6 +48,23 @@ func (w *Worker) decide(ctx context.Context, records func(*ledger) ([]record, er
 	if err != nil {
 		return err
 	}
+	err = w.decideIn(ctx, o, records)
+	if err == nil || !o.expired.Load() {
+		return err
+	}
+	// Nothing was written. The rebalance gives the leader a new producer.
+	expired := o
+	for began := time.Now(); o == expired && ctx.Err() == nil && time.Since(began) < leaderWait; {
+		pause(ctx, leaderWait/100)
+		o, err = w.leading(ctx)
+		if err != nil {
+			return err
+		}
+	}
+	return w.decideIn(ctx, o, records)
+}
+
+func (w *Worker) decideIn(ctx context.Context, o *office, records func(*ledger) ([]record, error)) (err error) {
 	if err := w.alone(ctx); err != nil {
 		return err
 	}
