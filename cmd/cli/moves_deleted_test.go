@@ -39,7 +39,11 @@ func TestADrainOrRebalanceOutlivesADeletedTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range moves {
-			if want := map[bool]string{true: admin.MoveDeleted, false: admin.MoveDone}[m.Topic == topic]; m.State != want {
+			want := admin.MoveDone
+			if m.Topic == topic {
+				want = admin.MoveDeleted
+			}
+			if m.State != want {
 				t.Errorf("%+v is not %s", m, want)
 			}
 		}

@@ -100,7 +100,8 @@ var only = []struct{ module, importers, instead string }{
 	{"github.com/bufbuild/protocompile", "actors/schema/internal/protobuf simulations/compat/registry",
 		"use package actors/schema; the other one stands in for protoc"},
 	{"github.com/asynkron/protoactor-go",
-		"actors transport/protoclient cmd/example/protoactor cmd/example/bank cmd/internal/demo simulations/chaos",
+		"actors transport/protoclient cmd/example/protoactor cmd/example/bank cmd/internal/demo simulations/chaos " +
+			"simulations/chaos/soak",
 		"use package actors; the others serve applications that have their own actor system"},
 	{"github.com/orcaman/concurrent-map", "actors cmd/troupe", "it only sizes the registry of protoactor-go"},
 	{"go.etcd.io/raft", "cluster/raft", "use package cluster/raft"},

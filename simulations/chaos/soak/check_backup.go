@@ -63,7 +63,8 @@ func (w *world) checkRestorePoint() {
 		for _, p := range point.Partitions(topic) {
 			wait(func(done func(error)) {
 				point.Records(p, func(r record.Record) error {
-					entries[p.Partition] = append(entries[p.Partition], ledger.Entry{Offset: r.Offset, ID: decode(r.Value)})
+					entry := ledger.Entry{Offset: r.Offset, ID: decode(r.Value)}
+					entries[p.Partition] = append(entries[p.Partition], entry)
 					return nil
 				}, done)
 			})

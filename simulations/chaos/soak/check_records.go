@@ -21,7 +21,8 @@ type logs = map[ledger.Partition]ledger.Log
 
 // read passes the records and markers of some topics to visit, from their start to their end, and returns the end
 // offsets. It fails while a transaction is open.
-func (c *cluster) read(level kgo.IsolationLevel, visit func(*kgo.Record), topics ...string) (kadm.ListedOffsets, error) {
+func (c *cluster) read(level kgo.IsolationLevel, visit func(*kgo.Record), topics ...string,
+) (kadm.ListedOffsets, error) {
 	ctx, cancel := context.WithTimeout(c.w.ctx, 30*time.Second)
 	defer cancel()
 	client := c.client("admin", "check", kgo.FetchIsolationLevel(level), kgo.KeepControlRecords())
@@ -178,7 +179,8 @@ func (g *generation) checkGroup(group string) {
 		defer r.mu.Unlock()
 		missing := slices.DeleteFunc(slices.Clone(g.due), func(id int64) bool { return r.ids[id] })
 		if len(missing) > 0 {
-			return fmt.Errorf("it lacks %d of %d, such as %s", len(missing), len(g.due), g.w.ledger.Describe(missing[0]))
+			return fmt.Errorf("it lacks %d of %d, such as %s", len(missing), len(g.due),
+				g.w.ledger.Describe(missing[0]))
 		}
 		defer clear(r.ids)
 		for id := range r.ids {

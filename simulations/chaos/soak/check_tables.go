@@ -103,7 +103,8 @@ func (t *tables) checkItems() {
 		got := slices.Concat(rows...)
 		for i := range min(len(got), len(want)) {
 			if got[i] != want[i] {
-				return fmt.Errorf("it has %s where PostgreSQL has %s; %d and %d rows", got[i], want[i], len(got), len(want))
+				return fmt.Errorf("it has %s where PostgreSQL has %s; %d and %d rows", got[i], want[i],
+					len(got), len(want))
 			}
 		}
 		if len(got) != len(want) {

@@ -22,6 +22,7 @@ var faults = []*step{
 	{name: "slow-store", run: (*world).slowStore, gentle: true},
 	{name: "absent-store", run: (*world).stopStore, gentle: true},
 	{name: "absent-database", run: (*world).stopDatabase, gentle: true},
+	{name: "idle-writers", run: (*world).idleWriters, gentle: true},
 }
 
 // outage draws the length of a fault. The longer ones outlast stallMax.
@@ -50,6 +51,16 @@ func (w *world) killMirror() {
 	w.mirror.kill()
 	w.rest(w.seconds(0, 3))
 	w.startMirror()
+}
+
+// idleWriters pauses them until the transactional IDs of the applications and the connector have expired.
+func (w *world) idleWriters() {
+	idle := transactionalIDExpiry + 15*time.Second
+	w.script.line("sleep %.0f  # nothing is written", idle.Seconds())
+	w.apps.pause()
+	w.rest(idle)
+	w.apps.resume()
+	w.rest(2 * time.Second)
 }
 
 func (w *world) hangDisk() {

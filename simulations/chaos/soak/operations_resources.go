@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -62,8 +63,7 @@ func (w *world) changeTable() {
 		s.added[0] += "_r"
 	}
 	retype := func() {
-		s.wide = !s.wide
-		s.sql("ALTER TABLE items ALTER quantity TYPE %s USING quantity + 1", map[bool]string{true: "bigint", false: "int"}[s.wide])
+		s.sql("ALTER TABLE items ALTER quantity TYPE %s USING quantity + 1", pick(w, "int", "bigint"))
 	}
 	reload := func() {
 		s.sql("TRUNCATE items")
@@ -96,8 +96,7 @@ func (w *world) renameTables(topics ...string) {
 	for _, topic := range topics {
 		config := w.declared.topics[topic].config
 		old = append(old, config["iceberg.table.name"])
-		config["iceberg.table.name"] = fmt.Sprintf("%s_%d", map[string]string{orders: "orders", items: "items"}[topic],
-			w.rng.IntN(1e9))
+		config["iceberg.table.name"] = fmt.Sprintf("%s_%d", strings.TrimPrefix(topic, "shop.public."), w.rng.IntN(1e9))
 		if topic == orders {
 			w.tables.expired = time.Time{}
 		}

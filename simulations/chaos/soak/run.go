@@ -231,8 +231,8 @@ func (r *runner) conclude() string {
 	possible := len(r.total)
 	return fmt.Sprintf("%d findings in %v and %d steps. %d records were committed, and the intruder was denied %d "+
 		"times. %d series were long enough to judge their growth. Of %d possible pairs, this run has covered %d, and "+
-		"all runs %d.", r.found(), r.elapsed().Round(time.Second), len(r.taken), r.apps.committed, r.watch.denials.Load(),
-		judged, possible, possible-len(r.covered.Missing()), possible-len(r.total.Missing()))
+		"all runs %d.", r.found(), r.elapsed().Round(time.Second), len(r.taken), r.apps.committed,
+		r.watch.denials.Load(), judged, possible, possible-len(r.covered.Missing()), possible-len(r.total.Missing()))
 }
 
 func (r *runner) replay() string {

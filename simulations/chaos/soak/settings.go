@@ -12,7 +12,7 @@ import (
 // retention is that of the topics in the ledger. No record may expire before the next check has seen it.
 const retention = 5 * time.Minute
 
-const backupRetention = 90 * time.Second
+const backupRetention, transactionalIDExpiry = 90 * time.Second, 40 * time.Second
 
 // commonSettings are those of every cluster. The times are short, so that each clean-up runs many times.
 func (c *cluster) commonSettings() map[string]string {
@@ -48,7 +48,7 @@ func (c *cluster) commonSettings() map[string]string {
 		"offsets.retention.check.interval.ms":             "5000",
 		"transaction.state.log.num.partitions":            "6",
 		"transaction.state.log.segment.bytes":             "1048576",
-		"transactional.id.expiration.ms":                  "90000",
+		"transactional.id.expiration.ms":                  fmt.Sprint(transactionalIDExpiry.Milliseconds()),
 		"producer.id.expiration.ms":                       "120000",
 		"leader.imbalance.check.interval.seconds":         "20",
 		"group.initial.rebalance.delay.ms":                "0",

@@ -25,7 +25,6 @@ type shop struct {
 	access string // the file pg_hba.conf
 	// added are the columns beyond id, quantity and name.
 	added []string
-	wide  bool // quantity is a bigint
 
 	mu   sync.Mutex
 	conn *pgx.Conn

@@ -10,6 +10,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/troupe-broker/troupe/simulations/process"
+	"github.com/troupe-broker/troupe/simulations/wire"
 )
 
 const (
@@ -29,6 +30,7 @@ type store struct {
 
 func (w *world) startStore() *store {
 	s := &store{w: w}
+	w.must(wire.Volume(w.path("data/minio"), 4<<30)) // in memory, so that the machine's disk does not slow it down
 	var err error
 	s.server, err = process.StartMinIO(filepath.Join(w.servers, "minio/bin/minio"), w.path("data"), storePort)
 	w.must(err)

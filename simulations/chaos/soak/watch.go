@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/cluster/condition"
 	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/growth"
 	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/report"
 )
@@ -84,7 +85,7 @@ func (t *watch) probe(ctx context.Context, client *kgo.Client, p int32) {
 }
 
 // healthCheck is a row of the output of `troupe cluster health`.
-type healthCheck struct{ Check, Status, Detail string }
+type healthCheck struct{ Check, Status, Detail, Condition string }
 
 // failing returns the rows that make health fail. An error of the command is such a row too.
 func failing(r result) (rows []healthCheck) {
@@ -94,7 +95,10 @@ func failing(r result) (rows []healthCheck) {
 	if json.Unmarshal([]byte(r.stdout), &rows) != nil {
 		return []healthCheck{{Check: "command", Detail: strings.TrimSpace(r.stderr)}}
 	}
-	return slices.DeleteFunc(rows, func(row healthCheck) bool { return row.Status == "ok" })
+	return slices.DeleteFunc(rows, func(row healthCheck) bool {
+		known := condition.Named(row.Condition)
+		return row.Status == "ok" || known != nil && known.Severity == condition.Advice
+	})
 }
 
 // checkHealth runs the command once. It must not pass from its start to its end while a canary has long been waiting.

@@ -76,7 +76,8 @@ func (l *Ledger) Describe(id int64) string {
 	for p, entries := range l.truth {
 		if i := slices.IndexFunc(entries, func(e settled) bool { return e.ID == id }); i >= 0 {
 			sent := entries[i].time.UTC().Format("15:04:05.000")
-			return fmt.Sprintf("record %d at offset %d of %s-%d, sent at %s", id, entries[i].Offset, p.Topic, p.Index, sent)
+			return fmt.Sprintf("record %d at offset %d of %s-%d, sent at %s", id, entries[i].Offset,
+				p.Topic, p.Index, sent)
 		}
 	}
 	return fmt.Sprint("record ", id)

@@ -22,7 +22,8 @@ func TestThePageScalesItsChartsAndEscapesFindings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"&lt;script&gt;", `x="500" width="500"`, "0.0,100.0 500.0,2.0", `<td class="missing">`} {
+	wants := []string{"&lt;script&gt;", `x="500" width="500"`, "0.0,100.0 500.0,2.0", `<td class="missing">`}
+	for _, want := range wants {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %s", want)
 		}
