@@ -159,6 +159,8 @@ func (n *notes) readToEnd(ctx context.Context, topic string, silence time.Durati
 		})
 		return len(behind) == 0
 	}
+	err = n.until(ctx, gapPause, seen)
+	n.skipGaps(ctx, topic, behind, ends)
 	for more := true; more && err == nil; {
 		more, err = false, n.until(ctx, silence, seen)
 		for p, from := range behind {
