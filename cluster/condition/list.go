@@ -500,7 +500,7 @@ var (
 	})
 	WorkerDown = define(Condition{
 		Name: "worker-down", Check: "connect", Severity: Fail, Subject: Node,
-		Means:  "The Connect worker of a node has failed or has left its group",
+		Means:  "The Connect worker of a node is starting, has failed or has left its group",
 		Next:   "the node's log names the cause; the worker restarts automatically",
 		Alerts: []string{"TroupeConnectWorkerDown"}, Delay: 5 * time.Minute,
 	})

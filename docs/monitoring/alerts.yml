@@ -684,7 +684,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            The Connect worker of a node has failed or has left its group
+            The Connect worker of a node is starting, has failed or has left its group
             ({{ $labels.subject }}, reported by {{ $labels.instance }})
           description: >-
             'troupe cluster health' has the details. Next step: the node's log names the cause; the worker restarts

@@ -151,4 +151,7 @@ func (c *cluster) awaitHealth() {
 	if r := c.try("cluster health --wait %v", patience.Round(time.Second)); r.code != 0 {
 		c.w.fail(health, "%s does not recover: %v", c.name, r)
 	}
+	if c.w.beforeUpgrade() {
+		c.awaitWorkers() // for which the last release's health does not wait
+	}
 }

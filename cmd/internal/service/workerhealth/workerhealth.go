@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// retryingMax is how long a task may retry, and startMax how long the worker may take to start.
-	retryingMax, startMax = 10 * time.Second, time.Minute
+	// retryingMax is how long a task may retry.
+	retryingMax = 10 * time.Second
 	// behindMax is the lag from which a task is behind.
 	behindMax = 10 * time.Minute
 	// skippedRecently is how long a skipped record is reported.
@@ -56,7 +56,8 @@ func (w *Watcher) Failed() {
 	w.herder, w.failed = nil, true
 }
 
-// state returns the running worker, or why there is none. A worker that is starting in time has neither.
+// state returns the running worker, or why there is none. One that is starting counts, so that a rolling restart
+// waits for it.
 func (w *Watcher) state(now time.Time) (_ worker.Herder, fault string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,7 +69,7 @@ func (w *Watcher) state(now time.Time) (_ worker.Herder, fault string) {
 		return nil, "is not running: " + w.awaits
 	case w.failed:
 		return nil, "has failed"
-	case w.herder == nil && now.Sub(w.firstCheck) > startMax:
+	case w.herder == nil:
 		return nil, "has not finished starting"
 	}
 	return w.herder, ""
