@@ -44,13 +44,14 @@ var (
 	descriptors   = measure{title: "File descriptors, except those of segments", slack: 20}
 	segmentFiles  = measure{title: "Open files of segments", slack: 100, stored: true}
 	metricSeries  = measure{title: "Metric series", slack: 20}
-	metadataBytes = measure{title: "Metadata log, KiB", slack: 256}
+	metadataBytes = measure{title: "Metadata log, KiB", slack: 8192} // it is deleted in segments of that size
+	snapshotBytes = measure{title: "Metadata snapshot, KiB", slack: 8}
 	objectCount   = measure{title: "Stored objects", slack: 100, stored: true}
 	objectBytes   = measure{title: "Stored KiB, except tables", slack: 4096, stored: true}
 
 	measures = []measure{
 		latency, worstLatency, resident, heap, goroutines, descriptors, segmentFiles, metricSeries, metadataBytes,
-		objectCount, objectBytes,
+		snapshotBytes, objectCount, objectBytes,
 	}
 )
 
@@ -97,7 +98,9 @@ func (t *watch) sampleNodes() {
 		t.note(descriptors, line, others)
 		t.note(metricSeries, line, float64(len(metrics)))
 		if n.twoDisks {
-			t.note(metadataBytes, line, size(t.w.path(n.metadataDir(), "__cluster_metadata-0"))/1024)
+			dir := t.w.path(n.metadataDir(), "__cluster_metadata-0")
+			t.note(metadataBytes, line, size(dir+"/*")/1024)
+			t.note(snapshotBytes, line, size(dir+"/*.checkpoint")/1024)
 		}
 	}
 }
@@ -118,8 +121,8 @@ func openFiles(pid int) (segments, others float64) {
 	return segments, others
 }
 
-func size(dir string) (bytes float64) {
-	files, _ := filepath.Glob(filepath.Join(dir, "*"))
+func size(pattern string) (bytes float64) {
+	files, _ := filepath.Glob(pattern)
 	for _, name := range files {
 		if info, err := os.Stat(name); err == nil {
 			bytes += float64(info.Size())

@@ -18,7 +18,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/troupe-broker/troupe/simulations/process"
@@ -36,7 +35,7 @@ type options struct {
 }
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	o, err := parseFlags(ctx) // downloads the jars, which is impossible in the namespaces
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "soak:", err)

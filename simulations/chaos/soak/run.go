@@ -250,7 +250,8 @@ func (r *runner) writeReport(summary string) error {
 		defer t.mu.Unlock()
 		page.Health = t.checks
 		for _, m := range measures {
-			page.Charts = append(page.Charts, report.Chart{Title: m.title, Lines: t.series[m]})
+			chart := report.Chart{Title: m.title, Lines: t.series[m], Logarithmic: m == latency || m == worstLatency}
+			page.Charts = append(page.Charts, chart)
 		}
 	}
 	file, err := os.Create(r.path("report.html"))

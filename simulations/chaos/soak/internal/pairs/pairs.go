@@ -69,8 +69,8 @@ func (c Coverage) sorted() []Pair {
 	})
 }
 
-// Next chooses among the candidates: one that completes a missing pair, or else one that begins the most missing
-// pairs, or else one that has followed the previous operation least often.
+// Next chooses among the candidates. It prefers one that completes a missing pair, then one that begins the most
+// missing pairs, and then one that has followed the previous operation least often.
 func (c Coverage) Next(previous string, candidates []string, rng *rand.Rand) string {
 	begins := map[string]int{}
 	for _, p := range c.Missing() {
@@ -79,7 +79,7 @@ func (c Coverage) Next(previous string, candidates []string, rng *rand.Rand) str
 	rank := func(candidate string) []int {
 		times, possible := c[Pair{previous, candidate}]
 		if possible && times == 0 {
-			return []int{0, -min(begins[candidate], 1)}
+			return []int{0, -begins[candidate]}
 		}
 		return []int{1, -begins[candidate], times}
 	}

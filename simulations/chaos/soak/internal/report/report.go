@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,8 @@ type Span struct {
 type Chart struct {
 	Title string
 	Lines map[string][]growth.Point
+	// Logarithmic keeps usual values visible beside rare large ones.
+	Logarithmic bool
 }
 
 // Run is what the page shows.
@@ -95,11 +98,15 @@ func (c Chart) Top() (top float64) {
 
 // Draw scales the lines of a chart.
 func (r Run) Draw(c Chart) (lines []Line) {
-	top := max(c.Top(), 1)
+	scale := func(value float64) float64 { return value }
+	if c.Logarithmic {
+		scale = math.Log1p
+	}
+	top := scale(max(c.Top(), 1))
 	for i, name := range slices.Sorted(maps.Keys(c.Lines)) {
 		var points strings.Builder
 		for _, p := range c.Lines[name] {
-			fmt.Fprintf(&points, "%.1f,%.1f ", r.X(p.At), height-p.Value/top*(height-2))
+			fmt.Fprintf(&points, "%.1f,%.1f ", r.X(p.At), height-scale(p.Value)/top*(height-2))
 		}
 		lines = append(lines, Line{Name: name, Points: points.String(), Hue: (210 + i*137) % 360})
 	}
