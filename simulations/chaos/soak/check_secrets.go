@@ -131,7 +131,7 @@ func (w *world) intrude(host int) {
 		}
 		for _, t := range response.(*kmsg.FetchResponse).Topics {
 			for _, p := range t.Partitions {
-				// Whoever gets an offset error would get records at the right offset.
+				// A client that gets an offset error would get records at the right offset.
 				switch err := kerr.ErrorForCode(p.ErrorCode); {
 				case errors.Is(err, kerr.TopicAuthorizationFailed):
 					w.watch.denials.Add(1)

@@ -35,7 +35,7 @@ func (w *world) setUp(binary string) {
 	w.declared = w.newManifest()
 	w.prod.troupe("group alter workers -c share.auto.offset.reset=earliest -c share.isolation.level=read_committed")
 	if w.prod.old {
-		w.applyFlags = "--ignore-setting backup.series"
+		w.applyFlags = "--ignore-setting backup.series|remote.storage.enable"
 	}
 	w.apply("")
 	if !w.beforeUpgrade() {

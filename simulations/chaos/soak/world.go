@@ -50,7 +50,7 @@ type world struct {
 	shop     *shop
 	tables   *tables
 	watch    *watch
-	// applyFlags avoid a fault of the last release, during the set-up and before an upgrade.
+	// applyFlags avoid faults of the last release, during the set-up and before an upgrade.
 	applyFlags string
 	// keyRotated is when the last rotation of the backup's key ended.
 	keyRotated time.Time
