@@ -1,0 +1,31 @@
+package main
+
+import (
+	"io"
+	"testing"
+	"time"
+)
+
+func TestHealthMustNotPassWhileACanaryWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		command            string // in place of troupe
+		waited, lastFailed time.Duration
+		expectedFindings   int
+	}{
+		"passes during a stall":    {"true", 2 * stallMax, time.Hour, 1},
+		"fails during a stall":     {"false", 2 * stallMax, time.Hour, 0},
+		"passes in a short wait":   {"true", time.Second, time.Hour, 0},
+		"has only just recovered":  {"true", 2 * stallMax, time.Second, 0},
+		"has recovered long since": {"true", 3 * stallMax, 2 * stallMax, 1},
+	} {
+		w := &world{ctx: t.Context(), dir: t.TempDir(), planted: newPlanted()}
+		w.prod = &cluster{w: w, binary: c.command}
+		w.prod.publish()
+		w.watch = &watch{w: w, healthLog: io.Discard, lastFailure: time.Now().Add(-c.lastFailed)}
+		w.watch.waiting[1] = time.Now().Add(-c.waited)
+		attempt(w.watch.checkHealth)
+		if len(w.findings) != c.expectedFindings {
+			t.Errorf("health %s: the findings are %q", name, w.findings)
+		}
+	}
+}
