@@ -80,7 +80,7 @@ func (c *Client) RestoreTopic(ctx context.Context, r TopicRestore) (TopicRestore
 
 // offsetsAfter counts the offsets of a topic from its first records after a time on. It is nil if that is unknown.
 func (c *Client) offsetsAfter(ctx context.Context, topic string, millis int64) *int64 {
-	if c.lacksTopic(ctx, topic) {
+	if c.deletedTopics(ctx, topic)[topic] {
 		return nil
 	}
 	ctx, cancel := c.WithTimeout(ctx)
@@ -100,15 +100,6 @@ func (c *Client) offsetsAfter(ctx context.Context, topic string, millis int64) *
 	return &sum
 }
 
-// lacksTopic is true only if a broker says that the topic does not exist.
-func (c *Client) lacksTopic(ctx context.Context, topic string) bool {
-	ctx, cancel := c.WithTimeout(ctx)
-	defer cancel()
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	resp, err := req.RequestWith(ctx, c)
-	return err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code
-}
 
 // checkGroupsIdle refuses groups with members, whose coordinators would reject the restored positions.
 func (c *Client) checkGroupsIdle(ctx context.Context, names []string) error {
@@ -244,7 +235,7 @@ func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, 
 					Why:  last.Problem, Next: "troupe backup status",
 				}
 			} else if slices.Index(restorePhases, last.Phase) >= goal && !slices.Contains(r.unseen, id) {
-				if last.Topic != "" && c.lacksTopic(ctx, last.Topic) {
+				if last.Topic != "" && c.deletedTopics(ctx, last.Topic)[last.Topic] {
 					err = &problem.Error{What: "the restore was cancelled: topic " + last.Topic + " has been deleted"}
 				}
 				return last, err

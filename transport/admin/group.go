@@ -122,6 +122,11 @@ func (g GroupInfo) Idle() bool { return len(g.Members) == 0 }
 //
 // Source: KafkaAdminClient.describeConsumerGroups: the new request first, the old one for the groups it does not know.
 func (c *Client) GroupInfos(ctx context.Context, names []string) ([]GroupInfo, error) {
+	return c.groupInfos(ctx, names, func(name string) error { return unknownGroup(ctx, c, name) })
+}
+
+// groupInfos gets the error of a group that does not exist from missing.
+func (c *Client) groupInfos(ctx context.Context, names []string, missing func(name string) error) ([]GroupInfo, error) {
 	found := map[string]GroupInfo{}
 	for _, g := range lookModern(ctx, c, names) {
 		found[g.Group] = g
@@ -141,7 +146,7 @@ func (c *Client) GroupInfos(ctx context.Context, names []string) ([]GroupInfo, e
 			g, ok := described[name]
 			switch {
 			case !ok && err == nil, ok && (g.State == "Dead" || errors.Is(g.Err, kerr.GroupIDNotFound)):
-				bad = errors.Join(bad, unknownGroup(ctx, c, name))
+				bad = errors.Join(bad, missing(name))
 			case ok && g.Err != nil:
 				bad = errors.Join(bad, fmt.Errorf("group %q: %w", name, g.Err))
 			case ok:

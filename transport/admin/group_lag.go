@@ -67,7 +67,9 @@ var plainGroup = regexp.MustCompile(`^\w[\w.-]*$`)
 func (c *Client) Lag(ctx context.Context, names []string) (GroupLags, error) {
 	var listed error
 	totals := len(names) == 0
+	describe := c.GroupInfos
 	if totals {
+		describe = c.listedGroupInfos
 		var rows Groups
 		rows, listed = c.ListGroups(ctx, nil, nil)
 		for _, r := range rows {
@@ -80,7 +82,7 @@ func (c *Client) Lag(ctx context.Context, names []string) (GroupLags, error) {
 	if len(names) == 0 {
 		return out, listed
 	}
-	groups, bad := c.GroupInfos(ctx, names)
+	groups, bad := describe(ctx, names)
 	at, err := c.GroupPositions(ctx, groups)
 	c.MeasureAges(ctx, c.config.Now(), at...)
 	for i, g := range groups {

@@ -72,11 +72,13 @@ func groupPositions(ctx context.Context, c *Client, groups []GroupInfo, withStar
 			topics.Add(p.Topic, p.Partition)
 		}
 	}
-	hidden := c.forbiddenTopics(ctx, protocol.ACLDescribe, topics.Topics()) // known only from assignments
-	maps.DeleteFunc(topics, func(topic string, _ map[int32]struct{}) bool { return hidden[topic] })
-	for i := range out {
-		out[i] = slices.DeleteFunc(out[i], func(p Position) bool { return hidden[p.Topic] })
+	omit := func(omitted map[string]bool) {
+		maps.DeleteFunc(topics, func(topic string, _ map[int32]struct{}) bool { return omitted[topic] })
+		for i := range out {
+			out[i] = slices.DeleteFunc(out[i], func(p Position) bool { return omitted[p.Topic] })
+		}
 	}
+	omit(c.forbiddenTopics(ctx, protocol.ACLDescribe, topics.Topics())) // known only from assignments
 	if len(topics) == 0 {
 		return out, bad
 	}
@@ -86,6 +88,9 @@ func groupPositions(ctx context.Context, c *Client, groups []GroupInfo, withStar
 		start = offsets.list(ctx, logStartTimestamp, false)
 	}
 	end := offsets.list(ctx, logEndTimestamp, false)
+	if len(offsets.failed) > 0 {
+		omit(c.deletedTopics(ctx, topics.Topics()...))
+	}
 	for _, rows := range out {
 		for i := range rows {
 			rows[i].measure(start, end)

@@ -59,7 +59,7 @@ func (c *Client) SummarizeListedGroups(ctx context.Context, listed Groups) (_ []
 		}
 	}
 	if len(active) > 0 {
-		infos, err := c.GroupInfos(ctx, active)
+		infos, err := c.listedGroupInfos(ctx, active)
 		groups, bad = append(groups, infos...), errors.Join(bad, err)
 	}
 	positions, err := groupPositions(ctx, c, groups, false)

@@ -188,6 +188,14 @@ func (c *Client) DescribeTopics(ctx context.Context, topics []string, allConfigs
 	return views, errors.Join(missing, offsets.err(nil), configErr, views.addIceberg(ctx, c, configs))
 }
 
+// DescribeMatchingTopics is DescribeTopics for the topics that match one of the expressions.
+func (c *Client) DescribeMatchingTopics(ctx context.Context, expressions []string, allConfigs bool,
+) (TopicDescriptions, error) {
+	return readMatching(ctx, c, expressions, func(topics []string) (TopicDescriptions, error) {
+		return c.DescribeTopics(ctx, topics, allConfigs)
+	})
+}
+
 func offsetIn(l kadm.ListedOffsets, topic string, partition int32) int64 {
 	if o, ok := l.Lookup(topic, partition); ok && o.Err == nil {
 		return o.Offset

@@ -105,6 +105,15 @@ func (c *Client) ListOffsets(ctx context.Context, topics []string, partitions []
 	return rows, errors.Join(bad...)
 }
 
+// ListMatchingOffsets is ListOffsets for the topics that match one of the expressions.
+func (c *Client) ListMatchingOffsets(ctx context.Context, expressions []string, partitions []int32,
+	questions []OffsetQuery,
+) (Offsets, error) {
+	return readMatching(ctx, c, expressions, func(topics []string) (Offsets, error) {
+		return c.ListOffsets(ctx, topics, partitions, questions)
+	})
+}
+
 func (q OffsetQuery) row(o kadm.ListedOffset) Offset {
 	r := Offset{Topic: o.Topic, Partition: o.Partition, At: q.name, Error: display.ErrorText(o.Err)}
 	if o.Err != nil || o.Offset < 0 {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -99,9 +100,19 @@ func (r OpenTransaction) is(other OpenTransaction) bool {
 	return r.Topic == other.Topic && r.Partition == other.Partition && r.Start == other.Start
 }
 
-// openOn asks the leaders of partitions which transactions are open there.
+// openOn asks the leaders of partitions which transactions are open there. It removes deleted topics from ask.
 func openOn(ctx context.Context, c *Client, ask kadm.TopicsSet, now time.Time) (OpenTransactions, error) {
 	described, err := c.Admin.DescribeProducers(ctx, ask)
+	if err != nil || slices.ContainsFunc(described.SortedPartitions(), failedProducers) {
+		deleted := c.deletedTopics(ctx, ask.Topics()...)
+		maps.DeleteFunc(ask, func(topic string, _ map[int32]struct{}) bool { return deleted[topic] })
+		if len(ask) == 0 {
+			return OpenTransactions{}, nil
+		}
+		if len(deleted) > 0 {
+			return openOn(ctx, c, ask, now)
+		}
+	}
 	bad := noTransactions(problem.ShardError(err))
 	rows := OpenTransactions{}
 	described.EachPartition(func(p kadm.DescribedProducersPartition) {
@@ -119,6 +130,8 @@ func openOn(ctx context.Context, c *Client, ask kadm.TopicsSet, now time.Time) (
 	})
 	return rows, bad
 }
+
+func failedProducers(p kadm.DescribedProducersPartition) bool { return p.Err != nil }
 
 func openOf(p kadm.DescribedProducer, now time.Time) OpenTransaction {
 	r := OpenTransaction{

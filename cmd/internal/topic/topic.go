@@ -189,10 +189,7 @@ func topicDescribe(a *shell.App) *cobra.Command {
 	return shell.PrintsTable(a, cmd, topicViewsTable, func(ctx context.Context, topics []string) (admin.TopicDescriptions, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.TopicDescriptions, error) {
 			if *regex {
-				var err error
-				if topics, err = c.SelectTopics(ctx, topics, true); err != nil {
-					return nil, err
-				}
+				return c.DescribeMatchingTopics(ctx, topics, *all)
 			}
 			return c.DescribeTopics(ctx, topics, *all)
 		})

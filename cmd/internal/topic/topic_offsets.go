@@ -56,7 +56,10 @@ func topicOffsets(a *shell.App) *cobra.Command {
 			if len(topics) == 0 {
 				topics, *regex = []string{".*"}, true
 			}
-			topics, err := c.SelectTopics(ctx, topics, *regex)
+			if *regex {
+				return c.ListMatchingOffsets(ctx, topics, *partitions, questions)
+			}
+			topics, err := c.SelectTopics(ctx, topics, false)
 			if err != nil {
 				return nil, err
 			}
