@@ -99,6 +99,9 @@ func (g *generation) handleLine(name, line string, inFlight *sync.Map) {
 			g.complain("%s cannot produce: %s", name, outcome)
 		}
 	default:
-		g.complain("%s: %s", name, line)
+		// Java logs this when it rejoins after its session has expired. The application gets no error.
+		if !strings.HasSuffix(line, "OffsetCommit failed with UNKNOWN_MEMBER_ID") || !g.w.watch.followsFault() {
+			g.complain("%s: %s", name, line)
+		}
 	}
 }

@@ -21,7 +21,8 @@ import (
 
 const (
 	// scratch begins the names that are used once.
-	scratch = "scratch-"
+	scratch     = "scratch-"
+	metadataLog = "__cluster_metadata-0"
 	// processWarmup is how long a process may grow, and runWarmup how long stored data may: until the first of each
 	// thing has expired.
 	processWarmup, runWarmup = 150 * time.Second, retention + 4*time.Minute
@@ -45,13 +46,13 @@ var (
 	segmentFiles  = measure{title: "Open files of segments", slack: 100, stored: true}
 	metricSeries  = measure{title: "Metric series", slack: 20}
 	metadataBytes = measure{title: "Metadata log, KiB", slack: 8192} // it is deleted in segments of that size
-	snapshotBytes = measure{title: "Metadata snapshot, KiB", slack: 8}
+	snapshotSize  = measure{title: "Records of the metadata snapshot, except IDs of deleted topics", slack: 40}
 	objectCount   = measure{title: "Stored objects", slack: 100, stored: true}
 	objectBytes   = measure{title: "Stored KiB, except tables", slack: 4096, stored: true}
 
 	measures = []measure{
 		latency, worstLatency, resident, heap, goroutines, descriptors, segmentFiles, metricSeries, metadataBytes,
-		snapshotBytes, objectCount, objectBytes,
+		snapshotSize, objectCount, objectBytes,
 	}
 )
 
@@ -76,7 +77,9 @@ func (t *watch) sampleLatency() {
 	}
 }
 
-// sampleNodes gives each start of a node a line of its own.
+// line gives each start of a node a line of its own.
+func (n *node) line() string { return fmt.Sprintf("%s, start %d", n.name, n.starts) }
+
 func (t *watch) sampleNodes() {
 	for _, n := range slices.Concat(t.w.prod.view().nodes, t.w.standby.view().nodes) {
 		body, err := t.w.get(httpclient.Network{Dial: t.w.site.dialOn(n.host)}, "http://"+metricsAddress+"/metrics")
@@ -89,7 +92,7 @@ func (t *watch) sampleNodes() {
 				metrics[row[:last]], _ = strconv.ParseFloat(strings.TrimSpace(row[last:]), 64)
 			}
 		}
-		line := fmt.Sprintf("%s, start %d", n.name, n.starts)
+		line := n.line()
 		t.note(resident, line, metrics["process_resident_memory_bytes"]/mebibyte)
 		t.note(heap, line, metrics["go_memstats_next_gc_bytes"]/mebibyte)
 		t.note(goroutines, line, metrics["go_goroutines"])
@@ -98,9 +101,25 @@ func (t *watch) sampleNodes() {
 		t.note(descriptors, line, others)
 		t.note(metricSeries, line, float64(len(metrics)))
 		if n.twoDisks {
-			dir := t.w.path(n.metadataDir(), "__cluster_metadata-0")
-			t.note(metadataBytes, line, size(dir+"/*")/1024)
-			t.note(snapshotBytes, line, size(dir+"/*.checkpoint")/1024)
+			t.note(metadataBytes, line, size(t.w.path(n.metadataDir(), metadataLog, "*"))/1024)
+		}
+	}
+}
+
+// sampleSnapshots leaves out the IDs of deleted topics. A cluster keeps the last 65,536, which no run reaches.
+func (t *watch) sampleSnapshots() {
+	for _, n := range slices.Concat(t.w.prod.view().nodes, t.w.standby.view().nodes) {
+		if !n.twoDisks {
+			continue
+		}
+		files, _ := filepath.Glob(t.w.path(n.metadataDir(), metadataLog, "*.checkpoint"))
+		if len(files) == 0 {
+			continue
+		}
+		r := t.w.standby.query("debug log dump " + slices.Max(files))
+		if r.code == 0 { // or a newer one has replaced it
+			count := strings.Count(r.stdout, "\n") - strings.Count(r.stdout, " TopicGone ")
+			t.note(snapshotSize, n.line(), float64(count))
 		}
 	}
 }

@@ -160,6 +160,7 @@ func (r *runner) take(s *step) {
 	kind := "operation"
 	if slices.Contains(faults, s) {
 		kind = "fault"
+		r.watch.beginFault()
 	}
 	passed := r.phase(s.name, kind, func() {
 		if s.possible != nil && !s.possible(r.world) {

@@ -39,6 +39,7 @@ type watch struct {
 	latencies   []time.Duration // since the last sample
 	checks      []report.Span   // of health
 	lastFailure time.Time       // of health
+	lastFault   time.Time       // when one began
 	series      map[measure]map[string][]growth.Point
 	stopCanary  func()
 }
@@ -134,4 +135,17 @@ func (t *watch) failedSince(since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.lastFailure.After(since)
+}
+
+func (t *watch) beginFault() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lastFault = time.Now()
+}
+
+// followsFault reports whether a client may still be waiting for a request that it has sent during a fault.
+func (t *watch) followsFault() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(t.lastFault) < time.Minute
 }
