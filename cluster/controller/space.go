@@ -94,9 +94,9 @@ func (d *decider) checkSpace(tp protocol.TopicPartition, added []protocol.NodeID
 		d.requested = placement.LenientBudget(d.observation(), d.holders)
 	}
 	if short := d.requested.TakeAll(tp, added); len(short) > 0 {
-		return fault(protocol.InvalidReplicaAssignment, fmt.Sprintf("Broker %d does not have enough free disk space: "+
+		return fault(protocol.InvalidReplicaAssignment, fmt.Sprintf("Broker %d %s: "+
 			"a reassignment must leave its log directory less than %d%% full.",
-			short[0], space.Limit(BalancerSettings(d.img, d.now).DiskPercent)))
+			short[0], space.Lacking, space.Limit(BalancerSettings(d.img, d.now).DiskPercent)))
 	}
 	return protocol.Fault{}
 }

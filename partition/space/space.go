@@ -17,6 +17,9 @@ const (
 	AmpleMin    = 1 << 30
 )
 
+// Lacking is in the controller's refusal of a reassignment, whose error code also has other causes.
+const Lacking = "does not have enough free disk space"
+
 // Limit returns the usage in percent that no move may reach, given auto.balance.disk.percent.
 func Limit(diskPercent int) int { return max(limitMin, diskPercent) }
 

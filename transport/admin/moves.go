@@ -33,6 +33,7 @@ type Move struct {
 	incidental bool
 	size       int64     // of one replica, in bytes
 	seen       time.Time // when it was last known to be on its way
+	retryAt    time.Time // see awaitsReport
 }
 
 // States of a move.
@@ -97,6 +98,7 @@ type mover struct {
 	atOnce int
 	failed failed
 
+	refusedAt  time.Time // when the controller first refused a move for lack of space
 	checkedAt  time.Time // see checkStalls
 	stalls     map[TopicPartition]stall
 	sourceless int
@@ -183,7 +185,7 @@ func (m *mover) step(ctx context.Context) error {
 	req.TimeoutMillis = int32(m.client.config.Timeout.Milliseconds())
 	room := m.atOnce - m.all.Count(MoveMoving)
 	for i := range m.all {
-		if one := &m.all[i]; one.State == MovePlanned && len(started) < room {
+		if one := &m.all[i]; one.State == MovePlanned && len(started) < room && time.Now().After(one.retryAt) {
 			started[TopicPartition{one.Topic, one.Partition}] = one
 			one.addTo(req)
 		}
@@ -200,7 +202,7 @@ func (m *mover) step(ctx context.Context) error {
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if one := started[TopicPartition{t.Topic, p.Partition}]; one != nil {
+			if one := started[TopicPartition{t.Topic, p.Partition}]; one != nil && !m.awaitsReport(one, p) {
 				if one.State, one.seen = MoveMoving, time.Now(); p.ErrorCode != 0 {
 					one.fail(&m.failed, kerr.ErrorForCode(p.ErrorCode), display.OrEmpty(p.ErrorMessage))
 				} else if one.pinOnly {

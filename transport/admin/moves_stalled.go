@@ -3,9 +3,13 @@ package admin
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/space"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
@@ -14,12 +18,28 @@ const (
 	stallLook = 2 * time.Second
 	// stallMax is how long a command waits for a copy that lacks disk space.
 	stallMax = 30 * time.Second
+	// reportWait is three times the default auto.balance.interval.ms.
+	reportWait = 15 * time.Second
 )
 
 // stall is a copy to a broker that lacks disk space.
 type stall struct {
 	copied int64
 	since  time.Time
+}
+
+// awaitsReport reports whether a move that was refused is to be requested again. The controller judges disk space by
+// load reports, which can be older than what the plan has read, such as right after an operator has freed space.
+func (m *mover) awaitsReport(one *Move, refusal kmsg.AlterPartitionAssignmentsResponseTopicPartition) bool {
+	if !strings.Contains(display.OrEmpty(refusal.ErrorMessage), space.Lacking) {
+		return false
+	}
+	if m.refusedAt.IsZero() {
+		m.refusedAt = time.Now()
+		m.client.config.Info("the last load reports show too little disk space; waiting for newer ones")
+	}
+	one.retryAt = time.Now().Add(stallLook)
+	return time.Since(m.refusedAt) < reportWait
 }
 
 // checkStalls warns of moves without a source, which resume after an election, and fails those whose destination has
