@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"sync"
@@ -26,6 +27,12 @@ type directKey struct{}
 // Direct marks requests that must not go through a proxy.
 func Direct(ctx context.Context) context.Context { return context.WithValue(ctx, directKey{}, true) }
 
+// isDirect is also true for link-local addresses. Instance metadata has one, and a proxy would reach its own.
+func isDirect(r *http.Request) bool {
+	address, _ := netip.ParseAddr(r.URL.Hostname()) // a name gives the zero address
+	return address.IsLinkLocalUnicast() || r.Context().Value(directKey{}) != nil
+}
+
 // NewPool returns a pool. replacement stands in for the network in tests. All arguments may be nil.
 func NewPool(proxy func(*http.Request) (*url.URL, error), roots *x509.CertPool, replacement http.RoundTripper) *Pool {
 	if proxy == nil {
@@ -43,7 +50,7 @@ func NewPool(proxy func(*http.Request) (*url.URL, error), roots *x509.CertPool, 
 			KeepEncoding: true,
 		}
 		network.Proxy = func(r *http.Request) (*url.URL, error) {
-			if r.Context().Value(directKey{}) != nil {
+			if isDirect(r) {
 				return httpclient.Direct(r)
 			}
 			return proxy(r)
