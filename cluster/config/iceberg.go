@@ -91,8 +91,8 @@ var brokerIcebergKeys = []Key{
 	{Name: "log.iceberg.commit.interval.ms", Type: Long, Default: "60000", Valid: atLeast(100), Update: ClusterWide,
 		Enforced: true, Doc: "Default of iceberg.commit.interval.ms for topics."},
 	{Name: IcebergURL, Type: String, Default: "", Valid: storeURL, Enforced: true,
-		Doc: "Object store for Iceberg tables, the same on all nodes, reached with the remote.storage.* endpoint and " +
-			"credentials; empty means iceberg/ in the location of tiered storage."},
+		Doc: "Object store for Iceberg tables, the same on all nodes, by default reached with the remote.storage.* " +
+			"endpoint and credentials; empty means iceberg/ in the location of tiered storage."},
 	{Name: IcebergNamespace, Type: String, Default: "kafka", Enforced: true,
 		Valid: matching(`^[a-z0-9_]+$`, "lower-case ASCII letters, digits and underscores"),
 		Doc:   "Namespace of the Iceberg tables; that of dead-letter tables has the suffix _dlq."},
@@ -124,8 +124,8 @@ var brokerIcebergKeys = []Key{
 		Doc: "OAuth2 scope to request with iceberg.rest.credential, such as PRINCIPAL_ROLE:ALL for Apache Polaris."},
 	{Name: icebergSigning, Type: String, Default: "", Enforced: true,
 		Valid: matching(`^(|glue|s3tables|s3)$`, "glue, s3tables, s3 or empty"),
-		Doc: "AWS service for which requests to the external catalog are signed with the remote.storage.* " +
-			"credentials; empty means no signing."},
+		Doc: "AWS service for which requests to the external catalog are signed with the credentials of the " +
+			"tables' store; empty means no signing."},
 	{Name: icebergRegistry, Type: List, Default: "", Valid: webAddresses, Enforced: true,
 		Doc: "URLs of an external schema registry that has the schemas of tables' records; empty means the " +
 			"cluster's own."},

@@ -21,7 +21,7 @@ func upgradeTable(u admin.Upgrade) [][]string {
 func clusterUpgrade(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "upgrade", Short: "Finalise the feature level after a rolling upgrade", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Show each node's release, and finalise the highest feature level (troupe.version) that all\n" +
+		Long: "Show each node's version, and finalise the highest feature level (troupe.version) that all\n" +
 			"registered nodes support, fenced ones included. Until then, every node can be rolled back.\n" +
 			"Afterwards none can.\n\n" +
 			"To upgrade, restart one node at a time with the new binary, and run\n" +

@@ -20,8 +20,8 @@ import (
 
 const remoteHelp = `
 
-It needs no broker and changes nothing. URL is remote.storage.url. Credentials come from the AWS
-chain, such as $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. TOPIC is a name or a topic ID.`
+It needs no broker and changes nothing. URL is remote.storage.url. Credentials come from the cloud's
+default chain, such as $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY. TOPIC is a name or a topic ID.`
 
 func debugRemote(a *shell.App) *cobra.Command {
 	return shell.Noun("remote", "Read the object store of tiered storage without a broker",

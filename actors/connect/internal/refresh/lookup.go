@@ -65,8 +65,8 @@ func (t *Tracker) Look(ctx context.Context) {
 }
 
 var tooManyTables = fmt.Sprintf("the connector captures more than %d tables, so an Iceberg copy can differ unnoticed "+
-	"after its topic is restored or created again, its table is included again, or its key moves: use several "+
-	"connectors", capturedMax)
+	"after its topic is restored or created again, its table is included again, its key moves, or DDL runs while "+
+	"the connector is stopped: use several connectors", capturedMax)
 
 func (t *Tracker) warnOfTooManyTables(now bool) {
 	was := t.lookup.tooMany
