@@ -83,6 +83,7 @@ func (w *world) checkSecrets() {
 		text, err := os.ReadFile(name)
 		w.must(err)
 		w.scan(name, text[w.planted.scannedLogs[name]:])
+		w.checkAlarms(name, text[w.planted.scannedLogs[name]:])
 		w.planted.scannedLogs[name] = int64(bytes.LastIndexByte(text, '\n') + 1)
 	}
 	objects, err := w.site.list("")

@@ -151,6 +151,7 @@ func (w *world) branch() {
 	b.troupe("topic delete %s --yes", orders)
 	w.rest(w.seconds(3, 8))
 	b.destroy()
+	w.site.remove(w.prod.prefixOf("backup.url") + "/backups/" + series + "/pins/") // or they stay for a day
 	for _, directory := range w.site.directories(tiered + "restored/") {
 		if !slices.Contains(before, directory) {
 			w.site.remove(directory)

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -148,4 +150,20 @@ func (t *watch) followsFault() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.Since(t.lastFault) < time.Minute
+}
+
+// falseAlarms are messages that no step justifies. An operator who follows their advice can lose data.
+var falseAlarms = regexp.MustCompile(`"kind":"(foreign|set_aside)"|of which this one is a copy|` +
+	`the log has lost records|this is a bug`)
+
+// checkAlarms takes the new lines of a log. The last release has such alarms while a node is cut off.
+func (w *world) checkAlarms(file string, text []byte) {
+	if w.prod.old || w.step == "the check after "+upgrade {
+		return
+	}
+	for line := range bytes.Lines(text) {
+		if falseAlarms.Match(line) {
+			w.fail(health, "%s has a false alarm: %s", file, line)
+		}
+	}
 }
