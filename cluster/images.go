@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -49,6 +50,12 @@ func (i *Images) Broker() *config.Broker { return i.current.Load().broker }
 // InTouch reports whether the node would know if something else had been agreed: it hears the controller, and has everything that was agreed when it
 // began to. One that is not goes on with the image it has, and others may have been told to lead in its place.
 func (i *Images) InTouch() bool { return i.inTouch.Load() }
+
+// MayLag reports whether the node may lack changes that others have acted on, because it is cut off or its disk hangs.
+// What they have stored then proves nothing about this node's cluster or logs.
+func (i *Images) MayLag() bool {
+	return !i.InTouch() || i.Outdated() || time.Duration(i.metadataFlushAge.Load()) > time.Second
+}
 
 // OnChange has f hear of every image from the first on, with what changed; of the first everything did, and the delta is empty. It is
 // called on the controller's turn, after the image is in force and before any command that made it so is answered; it may only send.

@@ -2,10 +2,12 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -39,6 +41,17 @@ func (o owner) Follows(ctx context.Context, stamp string) bool {
 		sleep.For(ctx, metadataPatience)
 	}
 	return o.image().Includes(p)
+}
+
+// errLagging takes the place of a reason to stop that a node's outdated metadata or logs can explain.
+var errLagging = fmt.Errorf("this broker may not have current metadata (%w)", connect.ErrRetriable)
+
+// unlessLagging keeps a node that the others have replaced from calling their table foreign, or its log truncated.
+func unlessLagging(err error, mayLag bool) error {
+	if mayLag && errors.As(err, new(*iceberg.StopError)) {
+		return errLagging
+	}
+	return err
 }
 
 // checkBranch keeps a branch from taking a name that its original may need later. A table that does not exist yet has

@@ -1,11 +1,14 @@
 package tables
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"regexp"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/connect/iceberg"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
@@ -40,4 +43,14 @@ func TestAColdCopyLeavesTheTableOfItsOriginalAloneUntilItIsClaimed(t *testing.T)
 	f.awaitRows(3)
 	original.run()
 	original.awaitProblem(protocol.TableStopped, "belongs to another cluster")
+}
+
+func TestANodeThatMayLagDoesNotStopATable(t *testing.T) {
+	stop := fmt.Errorf("table t: %w", &iceberg.StopError{Problem: "it belongs to another cluster"})
+	if err := unlessLagging(stop, true); !isTransient(err) {
+		t.Errorf("a lagging node has %v", err)
+	}
+	if err := unlessLagging(stop, false); !errors.Is(err, stop) {
+		t.Errorf("a current node has %v", err)
+	}
 }

@@ -69,6 +69,7 @@ func (r *runner) run(ctx context.Context) {
 			return
 		}
 		r.report.update(func() { r.report.earlier = r.report.table })
+		err = unlessLagging(err, r.source.node.Images().MayLag())
 		if !errors.Is(err, errStarting) {
 			r.setProblem(err)
 			r.failed = true

@@ -106,6 +106,7 @@ func (r *Tiered) metadata() partition.RemoteMetadata {
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),
 		Housekeeper: len(live) > 0 && live[0] == r.Node, Live: live, Restoring: CheckRestoring(img) != nil,
 		Records: img.Level() >= image.LevelActiveStore, Active: img.ActiveStore(), Stores: img.StoresInUse(r.locations),
+		MayLag:       r.Images.MayLag(),
 		Nodes:        func() []partition.RemoteNodeStores { return nodeStores(img) },
 		MoveObstacle: func() string { return r.moveObstacle(img) },
 		Topic: func(id protocol.TopicID) partition.RemoteTopic {

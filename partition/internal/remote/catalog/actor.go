@@ -172,6 +172,7 @@ func (a *actor) publish(meta Metadata) *State {
 		s.Writable = a.mayWrite(meta) && meta.Store.ID == c.Store
 	}
 	a.reportOwner(meta)
+	s.Ahead = !a.foreign && (meta.MayLag || s.Catalog != nil && !owns(meta, s.Catalog))
 	if *a.Handle.State() != s {
 		a.Handle.state.Store(&s)
 		a.Published()

@@ -24,6 +24,7 @@ type ownership struct {
 	// Invariant: it never becomes false again.
 	alone        bool
 	foreignSince time.Duration // monotonic; 0 unless the catalog has another owner
+	foreign      bool          // that has been reported
 	moved        error         // says that the other owner has left the store
 }
 
@@ -107,14 +108,22 @@ func (a *actor) reportOwner(meta Metadata) {
 	if c := a.catalog; c == nil || owns(meta, c) {
 		a.foreignSince = 0
 	} else {
-		a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono())
-		foreign = cmp.Or(a.moved, whyForeign(c, meta, a.ctx.Mono()-a.foreignSince))
+		foreign = cmp.Or(a.moved, whyForeign(c, meta, a.waited(meta, a.ctx.Mono())))
 	}
+	a.foreign = foreign != nil
 	if foreign == nil && !a.mayUseLocation(meta) {
 		foreign = errElsewhere(meta, fmt.Sprintf("the nodes %v still name the active one",
 			tiering.Users(meta.Active, meta.Nodes())))
 	}
 	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign, errUnchecked(meta)))
+}
+
+// waited is for how long the node could have caught up with a catalog that it does not own.
+func (o *ownership) waited(meta Metadata, now time.Duration) time.Duration {
+	if o.foreignSince == 0 || meta.MayLag && !o.foreign {
+		o.foreignSince = now
+	}
+	return now - o.foreignSince
 }
 
 // whyForeign describes a catalog that the cluster does not own. It returns nil while the metadata may only be behind.

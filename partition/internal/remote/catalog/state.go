@@ -15,6 +15,8 @@ import (
 type Metadata struct {
 	// Ready says that the node has joined its cluster and has current metadata. The rest is empty until then.
 	Ready bool
+	// MayLag says that the node is cut off, or cannot store metadata, so that other nodes may be far ahead.
+	MayLag bool
 	// Supported says that the feature level allows tiered storage.
 	Supported bool
 	Cluster   string
@@ -57,6 +59,8 @@ type State struct {
 	// Owned says that the catalog is this cluster's, and Writable that commits can be expected to succeed.
 	// Invariant: Writable implies Owned, and Owned implies Catalog != nil.
 	Owned, Writable bool
+	// Ahead says that the catalog may only be ahead of this node, and not that of another cluster.
+	Ahead bool
 	// Read is the number of the read that Catalog is from. Attempted is that of the last one that has ended, or that
 	// takes too long to wait for.
 	Read, Attempted int64

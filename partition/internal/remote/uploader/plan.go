@@ -102,7 +102,7 @@ func (u *uploader) backlogOf(l led, state *catalog.State, p *plan, wall int64) *
 		switch h := l.remote.Head; {
 		case err == nil && state.Writable:
 			p.confirms = append(p.confirms, l.edit(c))
-		case err == nil && h != nil && c.Common < min(h.End, v.LogEndOffset):
+		case err == nil && h != nil && !state.Ahead && c.Common < min(h.End, v.LogEndOffset):
 			b.err = &bucket.Error{Kind: bucket.SetAside, Reason: fmt.Sprintf(
 				"the leader's log differs from the uploaded offsets %d to %d, which will be set aside",
 				c.Common, h.End-1)}
