@@ -20,7 +20,10 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pull
 		UncleanEpoch: a.uncleanEpoch, PossibleLossEpoch: a.possibleLossEpoch, LeaderHighWatermark: m.HighWatermark,
 		LossAccepted: !a.atLevel3() && (a.config.UncleanLeaderElection || a.config.Durability == protocol.DurabilityOS),
 	}
-	r.ForcedEpoch, r.MemberAtLoss = a.forcedEpoch, a.memberAtLoss
+	r.MemberAtLoss = a.memberAtLoss
+	if a.machine.MayHaveAcknowledgedUncommitted() { // a forced handover loses nothing else
+		r.ForcedEpoch = a.forcedEpoch
+	}
 	r.AcknowledgedEnd = a.machine.AcknowledgedEnd()
 	if seal := a.machine.Seal(); seal != nil && seal.Epoch == protocol.LeaderEpoch(epochs.At(r.End-1)) {
 		r.Unacknowledged = seal.Epoch == r.TailEpoch && seal.End <= max(r.To, r.Start)
@@ -38,8 +41,9 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pull
 		return
 	}
 	c.keepsAll = c.anew && m.Tiered && removal.Decide(removal.Bypassed{
-		RemoteStart: m.RemoteStart, Start: r.Start, End: r.End, SuspectEpoch: max(r.UncleanEpoch, r.PossibleLossEpoch),
-		AgreedEpoch: max(a.matchedEpoch, protocol.LeaderEpoch(epochs.At(r.End-1))),
+		RemoteStart: m.RemoteStart, Start: r.Start, End: r.End,
+		SuspectEpoch: max(r.UncleanEpoch, r.PossibleLossEpoch, r.ForcedEpoch),
+		AgreedEpoch:  max(a.matchedEpoch, protocol.LeaderEpoch(epochs.At(r.End-1))),
 	}) == removal.Compare
 	if c.keepsAll && c.verdict != removal.Report {
 		c.verdict = removal.Compare

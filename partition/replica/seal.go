@@ -56,6 +56,15 @@ func (m *Machine) Seal() *Seal {
 	return s
 }
 
+// MayHaveAcknowledgedUncommitted reports whether the log has records above the high watermark that no seal covers.
+func (m *Machine) MayHaveAcknowledgedUncommitted() bool {
+	unacknowledgedFrom := m.LogEnd()
+	if s := m.Seal(); s != nil {
+		unacknowledgedFrom = s.End
+	}
+	return m.HighWatermark() < unacknowledgedFrom
+}
+
 // Sealed reports whether a seal may be on the disk. A follower must not report its position then.
 func (m *Machine) Sealed() bool { return m.sealing.onDisk }
 
