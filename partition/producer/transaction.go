@@ -145,6 +145,10 @@ func (s *State) InTransaction(id protocol.ProducerID) bool {
 // OpenTransactions is the number of transactions without a marker.
 func (s *State) OpenTransactions() int { return len(s.open) }
 
+// undoKept bounds the memory that a partition keeps for undo. A replica that catches up applies thousands of small
+// batches at once, each of which takes about 270 bytes.
+const undoKept = 160
+
 // undo is how one change is taken back.
 type undo struct {
 	entry   entry // as it was; only its id if created
@@ -160,6 +164,9 @@ type undo struct {
 func (s *State) Commit() {
 	clear(s.undo) // lets go of what markers saved
 	s.undo = s.undo[:0]
+	if cap(s.undo) > undoKept {
+		s.undo = nil
+	}
 }
 
 // Rollback takes back everything applied since the last Commit: nothing of it is in the log. LSO must not have been called since.
