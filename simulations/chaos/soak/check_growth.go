@@ -203,8 +203,8 @@ func (c *cluster) churn() {
 	}
 }
 
-// checkGrowth judges the lines that are long enough, and returns their number. Stored data is judged from the time
-// since which no operation has replaced it.
+// checkGrowth judges the lines that are long enough, and returns their number. Stored data is judged once it has
+// filled its retention since an operation last replaced it.
 func (t *watch) checkGrowth(steady time.Duration) (judged int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -213,7 +213,7 @@ func (t *watch) checkGrowth(steady time.Duration) (judged int) {
 			points := t.series[m][line]
 			from := points[0].At + processWarmup
 			if m.stored {
-				from = max(from, runWarmup, steady)
+				from = max(from, runWarmup, steady+retention)
 			}
 			enough, err := growth.Judge(points, from, m.slack)
 			if m.slack == 0 || !enough {

@@ -22,7 +22,9 @@ func (w *world) applyChanged() {
 		}
 	}
 	for _, name := range []string{orders, payments, items, totals} {
-		toggle(m.topics[name].config, "segment.ms", "5000", "10000", "20000")
+		if !w.ending() { // it sets the level of open files
+			toggle(m.topics[name].config, "segment.ms", "5000", "10000", "20000")
+		}
 		toggle(m.topics[name].config, "compression.type", "zstd", "lz4", "producer")
 	}
 	toggle(m.topics[orders].config, "remote.copy.lag.ms", "2000", "5000")

@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/report"
 )
 
-// steadyMin is the shortest time without restarts in which the growth of a process can be judged.
-const steadyMin = processWarmup + growth.SpanMin + 30*time.Second
+// steadyMin is the shortest time without restarts in which the growth of stored data can be judged.
+const steadyMin = retention + growth.SpanMin + 30*time.Second
 
 // runner takes the steps of a run.
 type runner struct {
@@ -142,11 +142,16 @@ func (r *runner) planFault() string {
 	return slices.MinFunc(possible, func(a, b string) int { return times[a] - times[b] })
 }
 
-// candidates are the steps that are possible now. A long run ends with gentle ones, so that growth can show.
+// ending reports whether a long run has reached its last part, which has only gentle steps so that growth can show.
+func (w *world) ending() bool {
+	long := len(w.steps) == 0 && w.length >= 3*steadyMin
+	return long && w.elapsed() > w.length-max(steadyMin+time.Minute, w.length/6)
+}
+
+// candidates are the steps that are possible now.
 func (r *runner) candidates(steps []*step) []string {
-	ending := r.length >= 3*steadyMin && r.elapsed() > r.length-max(steadyMin+time.Minute, r.length/6)
 	return names(slices.DeleteFunc(slices.Clone(steps), func(s *step) bool {
-		return s.possible != nil && !s.possible(r.world) || ending && !s.gentle
+		return s.possible != nil && !s.possible(r.world) || r.ending() && !s.gentle
 	}))
 }
 
