@@ -100,7 +100,6 @@ func (c *Client) offsetsAfter(ctx context.Context, topic string, millis int64) *
 	return &sum
 }
 
-
 // checkGroupsIdle refuses groups with members, whose coordinators would reject the restored positions.
 func (c *Client) checkGroupsIdle(ctx context.Context, names []string) error {
 	if len(names) == 0 {
