@@ -53,18 +53,18 @@ func Run(ctx context.Context, c *admin.Client, o Options) (Result, error) {
 		if err != nil {
 			return Result{}, err
 		}
-		defer r.writer.close(ctx)
+		defer r.writer.close(ctx, ranges)
 	}
-	stored, err := fetchOffsets(ctx, c, group, !o.DryRun)
+	stored, err := fetchProgress(ctx, c, group, ranges, !o.DryRun)
 	if err != nil {
 		return Result{}, err
 	}
 	for _, p := range ranges {
-		offset, found := stored.Lookup(p.Topic, p.Partition)
-		if !found || offset.At < 0 {
-			offset.At = p.Start
+		at, found := stored[p.Partition]
+		if !found {
+			at = parseProgress(p.Start, "")
 		}
-		if err := r.partition(ctx, p, parseProgress(offset.At, offset.Metadata)); err != nil {
+		if err := r.partition(ctx, p, at); err != nil {
 			return r.result, err
 		}
 	}

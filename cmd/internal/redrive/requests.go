@@ -9,7 +9,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -34,21 +33,6 @@ func retry(ctx context.Context, c *admin.Client, request func(context.Context) e
 	}
 }
 
-// fetchOffsets returns a group's offsets. With stable, it waits for transactions that change them.
-func fetchOffsets(ctx context.Context, c *admin.Client, group string, stable bool) (out kadm.OffsetResponses, _ error) {
-	if stable {
-		ctx = kadm.RequireStable(ctx)
-	}
-	err := retry(ctx, c, func(ctx context.Context) (err error) {
-		out, err = c.Admin.FetchOffsets(ctx, group)
-		return cmp.Or(err, out.Error())
-	})
-	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("group %q: %w", group, err)
-	}
-	return out, nil
-}
-
 // transact sends a request of a transaction, and returns the error in its response.
 func transact(ctx context.Context, c *admin.Client, request kmsg.Request) error {
 	return retry(ctx, c, func(ctx context.Context) error {
@@ -68,4 +52,44 @@ func transact(ctx context.Context, c *admin.Client, request kmsg.Request) error 
 		}
 		return fmt.Errorf("unexpected response to %s", kmsg.NameForKey(request.Key()))
 	})
+}
+
+// fetchProgress returns what a group has stored for these partitions of one topic. With stable, it waits for
+// transactions that change them. The request names the partitions: a response for all of a group's offsets omits a
+// partition whose first commit is still in a transaction.
+func fetchProgress(ctx context.Context, c *admin.Client, group string, partitions []admin.PartitionRange, stable bool,
+) (map[int32]*progress, error) {
+	topic := kmsg.OffsetFetchRequestTopic{Topic: partitions[0].Topic}
+	for _, p := range partitions {
+		topic.Partitions = append(topic.Partitions, p.Partition)
+	}
+	request := &kmsg.OffsetFetchRequest{Group: group, RequireStable: stable}
+	request.Topics = append(request.Topics, topic)
+	stored := map[int32]*progress{}
+	err := retry(ctx, c, func(ctx context.Context) error {
+		response, err := request.RequestWith(ctx, c)
+		if err != nil {
+			return err
+		}
+		clear(stored)
+		return readProgress(response, stored)
+	})
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("group %q: %w", group, err)
+	}
+	return stored, nil
+}
+
+func readProgress(response *kmsg.OffsetFetchResponse, into map[int32]*progress) error {
+	for _, topic := range response.Topics {
+		for _, p := range topic.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return err
+			}
+			if p.Offset >= 0 {
+				into[p.Partition] = parseProgress(p.Offset, *cmp.Or(p.Metadata, new("")))
+			}
+		}
+	}
+	return kerr.ErrorForCode(response.ErrorCode)
 }

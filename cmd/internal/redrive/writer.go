@@ -95,17 +95,7 @@ func (w *writer) commit(ctx context.Context, at position, metadata string) error
 	}
 	ctx, cancel := w.client.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
-	add := &kmsg.AddOffsetsToTxnRequest{
-		TransactionalID: w.name, ProducerID: w.producerID, ProducerEpoch: w.producerEpoch, Group: w.name,
-	}
-	offsets := []kmsg.TxnOffsetCommitRequestTopicPartition{
-		{Partition: at.partition, Offset: at.offset, LeaderEpoch: -1, Metadata: &metadata},
-	}
-	store := &kmsg.TxnOffsetCommitRequest{
-		TransactionalID: w.name, ProducerID: w.producerID, ProducerEpoch: w.producerEpoch, Group: w.name,
-		Generation: -1, Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: at.topic, Partitions: offsets}},
-	}
-	for _, request := range []kmsg.Request{add, store, w.end(true)} {
+	for _, request := range append(w.store(at, metadata), w.end(true)) {
 		if err := transact(ctx, w.client, request); err != nil {
 			return w.fail(fmt.Sprintf("the commit to group %q was not confirmed", w.name), err)
 		}
@@ -116,6 +106,21 @@ func (w *writer) commit(ctx context.Context, at position, metadata string) error
 		return w.fail("the last commit was not confirmed", err)
 	}
 	return nil
+}
+
+// store returns the requests that add an offset to the transaction.
+func (w *writer) store(at position, metadata string) []kmsg.Request {
+	add := &kmsg.AddOffsetsToTxnRequest{
+		TransactionalID: w.name, ProducerID: w.producerID, ProducerEpoch: w.producerEpoch, Group: w.name,
+	}
+	offsets := []kmsg.TxnOffsetCommitRequestTopicPartition{
+		{Partition: at.partition, Offset: at.offset, LeaderEpoch: -1, Metadata: &metadata},
+	}
+	store := &kmsg.TxnOffsetCommitRequest{
+		TransactionalID: w.name, ProducerID: w.producerID, ProducerEpoch: w.producerEpoch, Group: w.name,
+		Generation: -1, Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: at.topic, Partitions: offsets}},
+	}
+	return []kmsg.Request{add, store}
 }
 
 func (w *writer) end(commit bool) kmsg.Request {
@@ -132,11 +137,11 @@ func (w *writer) fail(what string, err error) error {
 	return w.failed
 }
 
-func (w *writer) close(ctx context.Context) {
+func (w *writer) close(ctx context.Context, partitions []admin.PartitionRange) {
 	defer w.client.Close()
 	if w.failed != nil {
 		_ = transact(context.WithoutCancel(ctx), w.client, w.end(false)) // or the next run or its timeout aborts it
 		return
 	}
-	_, _ = fetchOffsets(ctx, w.client, w.name, true) // only waits, so that a dry run sees the last commit
+	_, _ = fetchProgress(ctx, w.client, w.name, partitions, true) // only waits, so that a dry run sees the last commit
 }
