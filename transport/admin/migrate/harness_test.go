@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 	"github.com/troupe-broker/troupe/actors/testkit"
@@ -162,6 +164,27 @@ func (s side) commit(group, topic string, offset int64) {
 	s.t.Helper()
 	offsets := kadm.Offsets{topic: {0: {Topic: topic, At: offset, LeaderEpoch: -1, Metadata: "m"}}}
 	must(s.t, kadm.NewClient(s.client()).CommitAllOffsets(s.t.Context(), group, offsets))
+}
+
+// beginCommit leaves an offset of the group in an open transaction that has no records.
+func (s side) beginCommit(group, topic string, partition int32) {
+	s.t.Helper()
+	ctx := s.t.Context()
+	c := s.client(kgo.TransactionalID(group), kgo.TransactionTimeout(5*time.Minute), kgo.MaxVersions(kversion.V3_9_0()))
+	id, epoch, err := c.ProducerID(ctx)
+	must(s.t, err)
+	add := kmsg.AddOffsetsToTxnRequest{TransactionalID: group, ProducerID: id, ProducerEpoch: epoch, Group: group}
+	added, err := add.RequestWith(ctx, c)
+	must(s.t, err)
+	equal(s.t, added.ErrorCode, 0)
+	offsets := []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: partition, LeaderEpoch: -1}}
+	commit := kmsg.TxnOffsetCommitRequest{
+		TransactionalID: group, ProducerID: id, ProducerEpoch: epoch, Group: group, Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: topic, Partitions: offsets}},
+	}
+	committed, err := commit.RequestWith(ctx, c)
+	must(s.t, err)
+	equal(s.t, committed.Topics[0].Partitions[0].ErrorCode, 0)
 }
 
 func (s side) offset(group, topic string) int64 {

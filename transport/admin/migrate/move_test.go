@@ -18,6 +18,22 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
+func TestCutoverWaitsForOffsetsInAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	for partition, name := range []string{"a later commit", "the first commit"} {
+		t.Run(name, func(t *testing.T) {
+			j := journey{t: t, old: troupe(t, 1), new: troupe(t, 1)}
+			_, err := j.old.Admin.CreateTopic(t.Context(), 2, 1, nil, "orders")
+			must(t, err)
+			j.old.write("orders", "a")
+			j.old.commit("g", "orders", 1)
+			j.copy()
+			j.old.beginCommit("g", "orders", int32(partition))
+			j.move(j.open().Cutover, link.Move{Topics: []string{"orders"}}, "offsets in an open transaction")
+		})
+	}
+}
+
 func TestCutoverWaitsForApplicationsAndReportsLaterWrites(t *testing.T) {
 	t.Parallel()
 	j, orders := journey{t: t, old: troupe(t, 1), new: troupe(t, 1)}, link.Move{Topics: []string{"orders"}}

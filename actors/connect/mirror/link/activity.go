@@ -66,6 +66,7 @@ func observeActivity(ctx context.Context, c *clusterapi.Cluster, topics []*clust
 		}
 	}
 	a.busy = append(a.busy, pendingCommits(ctx, c, idle)...)
+	a.busy = append(a.busy, a.pendingFirstCommits(ctx, c, idle)...)
 	return a, nil
 }
 
@@ -82,14 +83,49 @@ func pendingCommits(ctx context.Context, c *clusterapi.Cluster, groups []string)
 	for chunk := range slices.Chunk(groups, clusterapi.ResourcesPerRequest) {
 		for name, r := range c.Admin.FetchManyOffsets(kadm.RequireStable(ctx), chunk...) {
 			if errors.Is(errors.Join(r.Err, r.Fetched.Error()), kerr.UnstableOffsetCommit) {
-				out = append(out, item(KindGroup, name).with(Pending,
-					"it has offsets in an open transaction on the %s", c.Name))
+				out = append(out, pendingCommitItem(name, c.Name))
 			} else if r.Err != nil && !errors.Is(r.Err, kerr.GroupIDNotFound) {
 				out = append(out, item(KindGroup, name).orFailed(c.Wrap("fetching its stable offsets", r.Err)))
 			}
 		}
 	}
 	return out
+}
+
+func pendingCommitItem(group, side string) Item {
+	return item(KindGroup, group).with(Pending, "it has offsets in an open transaction on the %s", side)
+}
+
+// pendingFirstCommits reports what pendingCommits cannot see: a response for all of a group's offsets omits the
+// partitions that have none yet.
+func (a activity) pendingFirstCommits(ctx context.Context, c *clusterapi.Cluster, groups []string) (out Items) {
+	results := collect.Parallel(groups, func(name string) error {
+		return c.CheckStable(ctx, name, a.uncommitted(a.groups[name]))
+	})
+	for i, err := range results {
+		if errors.Is(err, kerr.UnstableOffsetCommit) {
+			out = append(out, pendingCommitItem(groups[i], c.Name))
+		} else if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			out = append(out, item(KindGroup, groups[i]).orFailed(c.Wrap("fetching its stable offsets", err)))
+		}
+	}
+	return out
+}
+
+// uncommitted returns the observed partitions in which a group has no offset, of the topics that it reads.
+func (a activity) uncommitted(g *clusterapi.Group) kadm.TopicsSet {
+	missing := kadm.TopicsSet{}
+	for topic, positions := range g.Topics {
+		for p := (Partition{Topic: topic}); ; p.Partition++ {
+			if _, observed := a.ends[p]; !observed {
+				break
+			}
+			if _, committed := positions[p.Partition]; !committed {
+				missing.Add(topic, p.Partition)
+			}
+		}
+	}
+	return missing
 }
 
 // redeliveries reports records that were acknowledged out of order. The Kafka API can set only a start offset.

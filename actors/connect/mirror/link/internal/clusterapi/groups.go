@@ -102,6 +102,29 @@ func (c *Cluster) Groups(ctx context.Context, more []string, wanted func(string)
 	return out, nil
 }
 
+// CheckStable returns kerr.UnstableOffsetCommit if an open transaction has offsets of a group in these partitions.
+func (c *Cluster) CheckStable(ctx context.Context, group string, partitions kadm.TopicsSet) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	req := &kmsg.OffsetFetchRequest{Group: group, RequireStable: true}
+	for _, t := range partitions.Sorted() {
+		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return err
+			}
+		}
+	}
+	return kerr.ErrorForCode(resp.ErrorCode)
+}
+
 // SetPositions replaces a group's positions in a topic. The group must have no members.
 func (c *Cluster) SetPositions(ctx context.Context, name string, share bool, t *Topic, has, want Positions) error {
 	removed := kadm.TopicsSet{}
