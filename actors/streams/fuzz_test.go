@@ -73,8 +73,18 @@ func (s script) next() (where int, in Input, rest script) {
 }
 
 // FuzzChangelogs has a task restore whatever its changelogs have, and take records then. It may fail, but with an error that says why.
-func FuzzChangelogs(f *testing.F) {
-	topology, err := everything().Build()
+func FuzzChangelogs(f *testing.F) { fuzzChangelogs(f, everything()) }
+
+func FuzzJoinBuffer(f *testing.F) {
+	b := New("app")
+	table := VersionedTableFrom(b, rights, "t", time.Hour)
+	join := func(_, v string, row *string) (string, error) { return show(&v, row), nil }
+	To(JoinTableWith(From(b, lefts), table, "j", TableJoin{Left: true, Grace: 5 * time.Millisecond}, join), results)
+	fuzzChangelogs(f, b)
+}
+
+func fuzzChangelogs(f *testing.F, b *Builder) {
+	topology, err := b.Build()
 	if err != nil {
 		f.Fatal(err)
 	}

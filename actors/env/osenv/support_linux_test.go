@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // assume replaces the result of the probe, so that a test does not depend on the machine's file system.
@@ -89,4 +90,14 @@ func TestAnUnlistedFileSystemGetsOnlyWriteAndSync(t *testing.T) {
 	if _, direct := journal.(*durable); direct {
 		t.Error("O_DIRECT is used")
 	}
+}
+
+func FuzzMounts(f *testing.F) {
+	f.Add("1 0 8:0 / / rw - ext4 /dev/sda rw\n7 1 8:1 / /my\\040logs rw shared:1 - nfs4  rw,nobarrier\n", "7", "6.1.0")
+	fuzztest.Run(f, func(t *testing.T, mountinfo, id, release string) {
+		s := classify(parseMounts(mountinfo), id, "/", release)
+		if _, listed := fileSystems[s.kind]; !listed && (s.syncfs || s.risk == "") {
+			t.Errorf("an unknown file system is trusted: %+v", s)
+		}
+	})
 }
