@@ -18,7 +18,8 @@ func FuzzResponses(f *testing.F) {
 	f.Add(uint16(404), []byte(`{"error":{"message":"No such object: b/k"}}`))
 	f.Add(uint16(200), []byte(`{"kind":"storage#objects","items":[{"name":"k","size":"1"}],"nextPageToken":"n"}`))
 	f.Add(uint16(200), []byte(`<EnumerationResults><Blobs><Blob><Name>k</Name><Properties>`+
-		`<Last-Modified>Mon, 02 Jan 2006 15:04:05 GMT</Last-Modified></Properties></Blob></Blobs></EnumerationResults>`))
+		`<Last-Modified>Mon, 02 Jan 2006 15:04:05 GMT</Last-Modified>`+
+		`</Properties></Blob></Blobs></EnumerationResults>`))
 	fuzztest.Run(f, func(t *testing.T, status uint16, body []byte) {
 		for _, s := range []service{&azure{}, &gcs{}} {
 			failure := &cloudhttp.Error{Status: int(status)}
