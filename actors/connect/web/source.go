@@ -222,7 +222,9 @@ func (s *source) read(ctx context.Context, target string, response *http.Respons
 		if err != nil {
 			return nil, "", fmt.Errorf("response.next: %w", err)
 		}
-		next, _ = found.(string)
+		if next, err = nextPage(found); err != nil {
+			return nil, "", err
+		}
 	}
 	if next == "" {
 		return records, "", nil
@@ -240,6 +242,18 @@ func (s *source) read(ctx context.Context, target string, response *http.Respons
 		return nil, "", fmt.Errorf("the next page is the current page: response.next must be null on the last page")
 	}
 	return records, next, nil
+}
+
+// nextPage returns the URL that response.next has yielded, or "" for the values with which APIs mark a last page.
+func nextPage(found any) (string, error) {
+	if address, ok := found.(string); ok {
+		return address, nil
+	}
+	if slices.Contains([]string{"null", "false", "0", "-1", "[]", "{}"}, textOf(found)) {
+		return "", nil
+	}
+	return "", fmt.Errorf(`response.next: expected a URL or null, got a JSON %s; for a page number, use an expression `+
+		`such as if .next then "?page=\(.next)" else null end`, gojq.TypeOf(found))
 }
 
 // decodeBody returns the JSON value of a response. JSON Lines become an array.
