@@ -342,6 +342,9 @@ func (r *reader) behind(end time.Time, parameter func(any) string) (where, order
 	if r.mode == incrementing && r.mark.numbered {
 		conditions = append(conditions, id+" > "+parameter(r.mark.id))
 	}
+	if id != "" && r.heading.columns[r.id[0]].optional {
+		conditions = append(conditions, id+" IS NOT NULL")
+	}
 	if id != "" {
 		order = append(order, id)
 	}

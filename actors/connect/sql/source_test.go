@@ -103,6 +103,17 @@ func TestNewRowsAreReadOnce(t *testing.T) {
 	equal(t, f.poll(s, 3), "db-a 8 z <nil>", "db-a 9 w 5") // the first task knows nothing of the second
 }
 
+func TestARowWithoutAnIDStopsNoTask(t *testing.T) {
+	for _, mode := range []string{incrementing, both} {
+		f := newOrigin(t, connect.Config{"mode": mode}, "CREATE TABLE a (id INTEGER, changed TIMESTAMP NOT NULL)",
+			"INSERT INTO a VALUES (NULL, '2020-01-01 00:00:00'), (1, '2020-01-02 00:00:00')",
+			"INSERT INTO a VALUES (2, '2020-01-03 00:00:00'), (NULL, '2020-01-04 00:00:00')")
+		if got := f.poll(f.source(), 4); len(got) != 2 {
+			t.Errorf("mode=%s: got %q, want the two rows with an ID", mode, got)
+		}
+	}
+}
+
 func TestRowsWithEqualTimesAreNotSkipped(t *testing.T) {
 	rows := "INSERT INTO a VALUES (1, '2024-01-01 00:00:00'), (2, '2024-01-01 00:00:01'), (3, '2024-01-01 00:00:01'), (4, '2024-01-01 00:00:01'), (5, '2024-01-01 00:00:02.5')"
 	times := map[int64]string{1: "00:00:00", 2: "00:00:01", 3: "00:00:01", 4: "00:00:01", 5: "00:00:02.5"}
