@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -80,6 +81,7 @@ type line struct {
 	w     io.Writer
 	end   func() error
 	bytes func(connect.Data) ([]byte, error)
+	split bool // the last value has a line feed of its own
 }
 
 func lines(compression string, bytes func(connect.Data) ([]byte, error)) func(io.Writer, *connect.Schema) (encoder, error) {
@@ -87,17 +89,18 @@ func lines(compression string, bytes func(connect.Data) ([]byte, error)) func(io
 		switch compression {
 		case "gzip":
 			z := gzip.NewWriter(w)
-			return &line{z, z.Close, bytes}, nil
+			return &line{w: z, end: z.Close, bytes: bytes}, nil
 		case "zstd":
 			z, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1))
-			return &line{z, z.Close, bytes}, err
+			return &line{w: z, end: z.Close, bytes: bytes}, err
 		}
-		return &line{w, func() error { return nil }, bytes}, nil
+		return &line{w: w, end: func() error { return nil }, bytes: bytes}, nil
 	}
 }
 
 func (l *line) write(d connect.Data) error {
 	b, err := l.bytes(d)
+	l.split = bytes.IndexByte(b, '\n') >= 0
 	if err == nil {
 		_, err = l.w.Write(append(b[:len(b):len(b)], '\n'))
 	}

@@ -198,6 +198,22 @@ func TestObjectsAreReadWhateverTheirNamesEndIn(t *testing.T) {
 	}
 }
 
+func TestAValueThatTakesSeveralLinesIsWarnedOf(t *testing.T) {
+	for format, warns := range map[string]bool{"ByteArrayFormat": true, "JsonFormat": false} {
+		b := newBucket(t)
+		s := b.sink(connect.Config{"format.class": format, "flush.size": "9"})
+		var log strings.Builder
+		s.task.Log = slog.New(slog.NewTextHandler(&log, nil))
+		for i, value := range []string{"a", "a\nb"} {
+			r := connect.Record{Topic: "t", Original: zero, Offset: int64(i), Value: connect.Data{Value: value}}
+			b.put(s, []connect.Record{r})
+			if strings.Contains(log.String(), "line feeds") != (warns && i == 1) {
+				t.Errorf("%s, %q: the log has %q", format, value, log.String())
+			}
+		}
+	}
+}
+
 func TestATaskThatBeginsAgainReplacesWhatWasNotCommitted(t *testing.T) {
 	b := newBucket(t)
 	settings := connect.Config{"flush.size": "7", "rotate.interval.ms": "5000", "partitioner.class": "io.confluent.connect.storage.partitioner.FieldPartitioner", "partition.field.name": "kind"}

@@ -198,6 +198,10 @@ func (s *sink) take(ctx context.Context, p *partition, r *connect.Record) error 
 	if err := f.encoder.write(r.Value); err != nil {
 		return s.report(r, err)
 	}
+	if l, ok := f.encoder.(*line); ok && l.split {
+		connect.Warn(s.task.Log, "values of %s contain line feeds, so readers such as s3-source split them: "+
+			"use AvroFormat for such values", r.Topic)
+	}
 	if p.records == 0 {
 		p.begun, p.put = r.Timestamp, time.Now()
 	}
