@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -134,10 +135,23 @@ func fits(tables []incrementalTable) bool {
 	return size <= pendingMax
 }
 
+// signalIgnored is the warning in the task's status, until another signal is applied.
+const signalIgnored = "a signal was ignored; the worker's log has the reason"
+
+func ignoreSignal(log *slog.Logger, reason string, details ...any) {
+	log.Warn(reason, details...)
+	connect.Warn(log, signalIgnored)
+}
+
+// snapshotSkipped is the warning in the task's status, until another snapshot of the table begins.
+func snapshotSkipped(table string) string {
+	return "the incremental snapshot of " + table + " was skipped; the worker's log has the reason"
+}
+
 // signaledBy reads a row of the table of signals, whose columns are an id, the type and the data, in this order.
 func (s *source) signaledBy(ctx context.Context, t *table, c *change) error {
 	if len(c.After) < 3 {
-		s.task.Log.Warn("the signal table needs three columns: id, type and data", "table", t.id())
+		ignoreSignal(s.task.Log, "the signal table needs three columns: id, type and data", "table", t.id())
 		return nil
 	}
 	return s.signaled(ctx, c.After[1].Text, c.After[2].Text)
@@ -148,7 +162,7 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 	log := s.task.Log.With("signal", kind)
 	asked, err := newSignal(data)
 	if err != nil {
-		log.Warn("ignoring a signal with invalid data", "error", err)
+		ignoreSignal(log, "ignoring a signal with invalid data", "error", err)
 		return nil
 	}
 	var now incremental
@@ -162,14 +176,19 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 		if err != nil {
 			return err
 		}
+		if len(tables) == 0 {
+			ignoreSignal(log, "ignoring a signal that names none of the connector's tables")
+			return nil
+		}
 		if now.Tables = append(now.Tables, tables...); !fits(now.Tables) {
-			log.Warn("ignoring a signal with too many tables and filters to store in an offset: request fewer at a time", "tables", len(now.Tables))
+			ignoreSignal(log, "ignoring a signal with too many tables and filters to store in an offset: "+
+				"request fewer at a time", "tables", len(now.Tables))
 			return nil
 		}
 	case "stop-snapshot":
 		names, err := debezium.NewPattern(strings.Join(asked.Collections, ","))
 		if err != nil {
-			log.Warn("ignoring a signal with invalid regular expressions for tables", "error", err)
+			ignoreSignal(log, "ignoring a signal with invalid regular expressions for tables", "error", err)
 			return nil
 		}
 		first := now.Tables
@@ -183,9 +202,10 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 		log.Info("a signal", "message", asked.Message)
 		return nil
 	default:
-		log.Warn("ignoring a signal of unknown type")
+		ignoreSignal(log, "ignoring a signal of unknown type")
 		return nil
 	}
+	connect.Resolve(log, signalIgnored)
 	log.Info("incremental snapshot signal applied", "tables", len(now.Tables), "paused", now.Paused)
 	s.at.incremental, s.piece = nil, nil
 	if len(now.Tables) > 0 {
@@ -242,6 +262,7 @@ func (s *source) readPiece(ctx context.Context) error {
 	}
 	if len(r.key) == 0 {
 		s.task.Log.Warn("cannot take an incremental snapshot of a table without a key: set surrogate-key in the signal to one of its columns", "table", r.id())
+		connect.Warn(s.task.Log, "%s", snapshotSkipped(r.id()))
 		s.at.incremental = rest
 		return nil
 	}
@@ -260,11 +281,15 @@ func (s *source) readPiece(ctx context.Context) error {
 	}
 	if senseless(err) { // it is in the offset: every task would end here, before it reads the signal that stops it
 		s.task.Log.Error("skipping a table that cannot be read as the signal requests", "table", r.id(), "error", err)
+		connect.Warn(s.task.Log, "%s", snapshotSkipped(r.id()))
 		s.at.incremental = rest
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("reading a chunk of %s: %w", r.id(), explain(err))
+	}
+	if len(now.After) == 0 {
+		connect.Resolve(s.task.Log, snapshotSkipped(r.id()))
 	}
 	if s.pieceRows = 0; len(p.rows) == limit || p.full() {
 		p.next, s.pieceRows = &incremental{Tables: now.Tables, After: last}, 2*len(p.rows)

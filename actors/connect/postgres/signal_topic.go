@@ -55,7 +55,7 @@ func (s *source) readSignals(ctx context.Context) error {
 			Data json.RawMessage `json:"data"`
 		}
 		if err := json.Unmarshal(r.Value, &signal); err != nil {
-			s.task.Log.Warn("ignoring a signal that is not valid JSON", "offset", r.Offset, "error", err)
+			ignoreSignal(s.task.Log, "ignoring a signal that is not valid JSON", "offset", r.Offset, "error", err)
 			continue
 		}
 		if err := s.signaled(ctx, signal.Type, string(signal.Data)); err != nil {
