@@ -79,6 +79,9 @@ func (w *Worker) decideIn(ctx context.Context, o *office, records func(*ledger) 
 		if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
 			return err // no refusal, which would be tried again
 		}
+		if errors.Is(err, errOver) { // nothing was sent; clients retry this status
+			return refuse(http.StatusConflict, "Cannot complete request momentarily: the workers are rebalancing.")
+		}
 		return refuse(http.StatusInternalServerError, "Failed to write to config topic; this may be due to a transient error and the request can be safely retried: %v", err)
 	}
 	w.unread = true
