@@ -91,7 +91,9 @@ func (x *modelled) move(what byte, much int64, data, producers []byte) {
 		m.Diverges, m.DivergingEpoch, m.DivergingEnd = true, x.epoch-protocol.LeaderEpoch(much%2), max(0, end-much/2)
 	case beginsElsewhere:
 		m.Code, m.DivergingEnd, m.Producers = protocol.OffsetOutOfRange, much, bytes.Clone(producers)
-		x.model = nil
+		if x.actor.machine.HighWatermark() <= max(much, x.actor.log.StartOffset()) { // else it must refuse
+			x.model = nil
+		}
 	}
 	sent := record.Batch(bytes.Clone(m.Batches))
 	x.settle(&replication.Pulled{PulledPartition: m})

@@ -302,6 +302,9 @@ func FuzzChunk(f *testing.F) {
 	f.Add(slices.Concat(data, data))
 	fuzztest.Run(f, func(t *testing.T, data []byte) {
 		tp, c, size, err := LastChunk(data)
+		if errors.Is(err, ErrLaterFormat) && data[len(data)-1] > FormatVersion {
+			return
+		}
 		if err != nil {
 			corrupt(t, "error", err)
 			return
