@@ -87,6 +87,8 @@ func (a *replicaActor) dispatch(ctx *actors.Context, msg any) {
 		a.awaitsMemory = false
 	case *timestampSearch:
 		a.searched(ctx, m)
+	case startPauseOver:
+		a.startsPaused = false
 	case holdDue:
 		a.checkHold(ctx)
 	case ageRead:
@@ -379,6 +381,7 @@ func (a *replicaActor) trimmed(ctx *actors.Context, upTo int64, failure error) {
 	}
 	fault := protocol.Fault{}
 	if failure != nil {
+		a.pauseStarts(ctx)
 		fault = protocol.Fault{Code: protocol.KafkaStorageError, Reason: failure.Error()}
 	}
 	a.lookAtRemote(a.machine.Epoch())

@@ -212,10 +212,16 @@ func (h *Host) eachIn(d *logDir, f func(protocol.TopicPartition, *format.Positio
 	}
 }
 
+// checkpointErrorEvery bounds the log of a full disk, on which each partition can ask for its own checkpoint.
+const checkpointErrorEvery = 10 * time.Second
+
 func (h *Host) checkpointed(ctx *actors.Context, m *checkpointed) {
 	m.dir.writing = false
 	if m.err != nil {
-		ctx.Logger().Error("cannot write checkpoint", slog.String("dir", m.dir.name), slog.Any("error", m.err))
+		if now := ctx.Mono(); now >= m.dir.quietUntil {
+			m.dir.quietUntil = now + checkpointErrorEvery
+			ctx.Logger().Error("cannot write checkpoint", slog.String("dir", m.dir.name), slog.Any("error", m.err))
+		}
 		m.dir.changed = true
 		if m.suspected && !storage.Passing(m.err) {
 			h.forsake(ctx, m.dir, m.err)

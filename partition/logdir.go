@@ -65,6 +65,8 @@ type logDir struct {
 	scheduled bool      // a checkpointTick is on its way
 	writing   bool
 	saves     []*saveStart // wait for the next write
+	// quietUntil is the monotonic time before which no further failure to write them is logged.
+	quietUntil time.Duration
 }
 
 // foundLog is what a start finds of one partition.

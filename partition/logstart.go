@@ -30,6 +30,20 @@ type unsavedStart struct {
 	startUnsaved bool
 	savedStart   int64 // the last one in the checkpoint, if startUnsaved
 	retries      retryHorizon
+	startsPaused bool // a save has failed, and startPauseOver is scheduled
+}
+
+// startPause is how long a partition begins no move of its start offset at the end of a turn, after one could not be
+// saved. The turn that learns of the failure would otherwise try again at once.
+const startPause = time.Second
+
+type startPauseOver struct{}
+
+func (k *keeper) pauseStarts(ctx *actors.Context) {
+	if !k.startsPaused {
+		k.startsPaused = true
+		ctx.After(startPause, startPauseOver{})
+	}
 }
 
 // retryTimeMax is the longest time for which clients retry a batch by default: librdkafka's message.timeout.ms.
@@ -139,6 +153,9 @@ func (k *keeper) trimIfFull(ctx *actors.Context, hw int64) error {
 		limit = localRetention(c).Bytes
 	} else if !c.Delete {
 		limit = -1
+	}
+	if k.startsPaused {
+		return nil
 	}
 	if k.heldUpTo > 0 && k.remote == nil { // checkHold does it
 		return nil

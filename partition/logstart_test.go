@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -41,6 +42,26 @@ func TestOnlyAFullDiskLetsRetentionSkipTheCheckpoint(t *testing.T) {
 			t.Errorf("after %q the log starts at %d, and retention wanted %d", errno, start, wanted)
 		}
 	}
+}
+
+func TestAStartThatCannotBeSavedIsTriedAgainAfterAPause(t *testing.T) {
+	check := func(s *stage, save *saveStart, errno syscall.Errno) {
+		t.Helper()
+		failure := &startSaved{start: save.start, err: storage.Refusal(errno)}
+		for _, m := range actortest.Messages(s.turn(failure)) {
+			if _, again := m.(*saveStart); again {
+				t.Fatalf("after %q it is tried again at once", errno)
+			}
+		}
+		actortest.Take[*saveStart](t, s.turn(startPauseOver{}))
+	}
+
+	s, _ := refuseRetention(t, syscall.EMFILE)
+	check(s, actortest.Take[*saveStart](t, s.turn(startPauseOver{})), syscall.EMFILE)
+
+	s, start := refuseRetention(t, syscall.ENOSPC)
+	s.actor.remote = &view.Remote{Known: true, Confirmed: true, Head: &tiering.Head{Start: start, End: start}}
+	check(s, actortest.Take[*saveStart](t, s.turn(startPauseOver{})), syscall.ENOSPC)
 }
 
 func TestDeleteRecordsWaitsForTheCheckpointThatRetentionSkipped(t *testing.T) {

@@ -219,7 +219,7 @@ func (a *replicaActor) moveRemoteStart(ctx *actors.Context) {
 	case !a.catalogState().Writable && len(a.remoteStorage.catalog.Problems.List()) > 0:
 		a.failStart(ctx, want, errors.New(a.remoteStorage.catalog.Problems.List()[0].Reason))
 	}
-	if r != nil && r.Confirmed && len(a.starts) == 0 {
+	if r != nil && r.Confirmed && len(a.starts) == 0 && !a.startsPaused {
 		if start := min(r.Head.Start, a.retainable()); start > a.durableStart() {
 			a.queueStart(startMove{before: start})
 		}
