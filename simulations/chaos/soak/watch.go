@@ -156,12 +156,26 @@ func (t *watch) followsFault() bool {
 var falseAlarms = regexp.MustCompile(`"kind":"(foreign|set_aside)"|of which this one is a copy|` +
 	`the log has lost records|this is a bug`)
 
+// floodLines of one message in one second show a loop without a pause. A message for each partition stays far below.
+const floodLines = 500
+
+// secondAndMessage matches a line of troupe's log.
+var secondAndMessage = regexp.MustCompile(`^\{"time":"([^".Z]+)[^"]*","level":"\w+","msg":"([^"]*)"`)
+
 // checkAlarms takes the new lines of a log. The last release has such alarms while a node is cut off.
 func (w *world) checkAlarms(file string, text []byte) {
 	if w.prod.old || w.step == "the check after "+upgrade {
 		return
 	}
+	repeats := map[string]int{}
 	for line := range bytes.Lines(text) {
+		if m := secondAndMessage.FindSubmatch(line); m != nil {
+			key := string(m[1]) + string(m[2])
+			repeats[key]++
+			if repeats[key] == floodLines {
+				w.fail(health, "%s has this message %d times in a second: %s", file, floodLines, line)
+			}
+		}
 		if falseAlarms.Match(line) {
 			w.fail(health, "%s has a false alarm: %s", file, line)
 		}

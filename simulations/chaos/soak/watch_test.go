@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"io"
 	"testing"
 	"time"
@@ -26,6 +27,27 @@ func TestHealthMustNotPassWhileACanaryWaits(t *testing.T) {
 		attempt(w.watch.checkHealth)
 		if len(w.findings) != c.expectedFindings {
 			t.Errorf("health %s: the findings are %q", name, w.findings)
+		}
+	}
+}
+
+func TestALogMustHaveNoFalseAlarmAndNoFlood(t *testing.T) {
+	line := func(second, message string) []byte {
+		return []byte(`{"time":"2020-01-01T00:00:` + second + `.5Z","level":"ERROR","msg":"` + message + `"}` + "\n")
+	}
+	for name, c := range map[string]struct {
+		text             []byte
+		expectedFindings int
+	}{
+		"a flood":       {bytes.Repeat(line("01", "a"), floodLines), 1},
+		"two seconds":   {bytes.Repeat(append(line("01", "a"), line("02", "a")...), floodLines-1), 0},
+		"two messages":  {bytes.Repeat(append(line("01", "a"), line("01", "b")...), floodLines-1), 0},
+		"a false alarm": {line("01", "the log has lost records"), 1},
+	} {
+		w := &world{ctx: t.Context(), dir: t.TempDir(), planted: newPlanted(), prod: &cluster{}}
+		attempt(func() { w.checkAlarms("node.log", c.text) })
+		if len(w.findings) != c.expectedFindings {
+			t.Errorf("%s: the findings are %q", name, w.findings)
 		}
 	}
 }
