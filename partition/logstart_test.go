@@ -44,24 +44,42 @@ func TestOnlyAFullDiskLetsRetentionSkipTheCheckpoint(t *testing.T) {
 	}
 }
 
-func TestAStartThatCannotBeSavedIsTriedAgainAfterAPause(t *testing.T) {
-	check := func(s *stage, save *saveStart, errno syscall.Errno) {
-		t.Helper()
-		failure := &startSaved{start: save.start, err: storage.Refusal(errno)}
-		for _, m := range actortest.Messages(s.turn(failure)) {
-			if _, again := m.(*saveStart); again {
-				t.Fatalf("after %q it is tried again at once", errno)
-			}
+func countSaves(effects []actortest.Effect) (n int) {
+	for _, m := range actortest.Messages(effects) {
+		if _, ok := m.(*saveStart); ok {
+			n++
 		}
-		actortest.Take[*saveStart](t, s.turn(startPauseOver{}))
 	}
+	return n
+}
 
+func TestRetentionPausesAfterItsStartCouldNotBeSaved(t *testing.T) {
 	s, _ := refuseRetention(t, syscall.EMFILE)
-	check(s, actortest.Take[*saveStart](t, s.turn(startPauseOver{})), syscall.EMFILE)
+	save := actortest.Take[*saveStart](t, s.turn(startPauseOver{}))
+	if countSaves(s.turn(&startSaved{start: save.start, err: storage.Refusal(syscall.EMFILE)})) > 0 {
+		t.Error("it is tried again at once")
+	}
+}
 
-	s, start := refuseRetention(t, syscall.ENOSPC)
-	s.actor.remote = &view.Remote{Known: true, Confirmed: true, Head: &tiering.Head{Start: start, End: start}}
-	check(s, actortest.Take[*saveStart](t, s.turn(startPauseOver{})), syscall.ENOSPC)
+func TestATieredLogPausesAfterItsStartCouldNotBeSaved(t *testing.T) {
+	s := newStage(t, diskConfig())
+	m, _ := s.message(1, producing{})
+	s.flush(s.turn(m))
+	expired := func() []actortest.Effect {
+		s.actor.remote = &view.Remote{Known: true, Confirmed: true, Head: &tiering.Head{Start: 1, End: 1}}
+		s.actor.heard = 1
+		return s.EndTurn()
+	}
+	save := actortest.Take[*saveStart](t, expired())
+	s.turn(&startSaved{start: save.start, err: storage.Refusal(syscall.ENOSPC)})
+	if countSaves(expired()) > 0 {
+		t.Fatal("it is tried again at once")
+	}
+	s.actor.remote = nil
+	s.turn(startPauseOver{})
+	if countSaves(expired()) != 1 {
+		t.Error("it is not tried again after the pause")
+	}
 }
 
 func TestDeleteRecordsWaitsForTheCheckpointThatRetentionSkipped(t *testing.T) {
