@@ -111,7 +111,8 @@ test("charts keep a group's lag and a killed node's disk, and mark the kill", as
   await open(`${cluster.url()}/?minutes=2`);
   type Disks = { directories: { bytes: number }[] };
   const size = (await cluster.api<Disks>("GET", "/brokers/3/disks")).directories[0]?.bytes ?? 0;
-  await eventually(async () => ((await stored()).at(-1) ?? 0) >= 3 * size);
+  // Node 3's own history ends with it. The others need some seconds to receive and sample its last size.
+  await eventually(async () => ((await stored()).at(-5) ?? 0) >= 3 * size);
   t.allow(/status of 50[234]/);
   await cluster.kill(3);
   await see(/Node 3 went down|\d+ leader changes/);
