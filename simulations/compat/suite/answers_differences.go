@@ -18,6 +18,13 @@ var expectedDifferences = []expectedDifference{
 	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[(durability|mirror.source|schema.registry.store|schema.registry.read.only|share.key.order.enable|share.retry.backoff.*|errors.deadletterqueue.set.by)\].*`, "troupe's own settings", false, false},
 	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[(confluent\.)?(key|value)\.(schema|subject)\..*`,
 		"settings of schema validation, which Apache Kafka does not have", false, false},
+	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[((log\.)?iceberg\..*|share\.stop\.on\.data\.loss)\]`,
+		"settings of tables and of data loss in queues, which Apache Kafka does not have", false, false},
+	{"DescribeConfigs/broker", `.*Configs\[((auto\.(balance|demotion)|backup|console|schema\.registry)\..*` +
+		`|broker\.(maintenance.*|stall\.timeout\.ms)|log\.(io|journal|scrub|set\.aside|tail)\..*` +
+		`|config\.environment\.format|memory\.limit\.bytes|metadata\.rollback\.detected|native\.clients\.enable` +
+		`|ssl\.(allow\.common\.name|client\.certificate\.strict))\]`,
+		"settings of features that Apache Kafka does not have", false, false},
 	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[(share.assign|streams|consumer.assign).*`, "settings of what is not built: assignments at intervals, assignors of streams groups", false, false},
 	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[min.insync.replicas\].*`, "Apache Kafka sets it for the whole cluster when its eligible leader replicas begin (KIP-966)", false, false},
 	{"DescribeConfigs/broker", `.*Configs\[(allow.everyone|cluster.max|controlled|eligible|follower.repl|group.consumer.regex|group.coordinator.max|http|inter.broker.protocol|leader\.|log.durability|log.initial).*`,
