@@ -40,6 +40,7 @@ func (w *world) compileJava() {
 
 func (g *generation) startJava() {
 	g.startExternal("java", exec.Command("java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+		"-XX:-UsePerfData", // its file is named by the process ID, which a run in another namespace can have too
 		"-cp", "data:"+g.w.jars+"/*", "Application"))
 }
 

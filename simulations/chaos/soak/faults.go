@@ -18,6 +18,7 @@ var faults = []*step{
 	{name: "full-disk", run: (*world).fillDisk, gentle: true},
 	{name: "cut-links", run: breakLinks(wire.Way{Cut: true}), gentle: true},
 	{name: "lossy-links", run: breakLinks(wire.Way{Delay: goodLink.Delay, Loss: 0.15}), gentle: true},
+	{name: "slow-links", run: (*world).slowLinks, gentle: true},
 	{name: "wrong-mtu", run: breakLinks(wire.Way{Delay: goodLink.Delay, MTU: 1200}), gentle: true},
 	{name: "slow-store", run: (*world).slowStore, gentle: true},
 	{name: "absent-store", run: (*world).stopStore, gentle: true},
@@ -96,6 +97,23 @@ func breakLinks(way wire.Way) func(*world) {
 		}
 		defer w.site.repairLinks()
 		w.rest(w.outage(fmt.Sprintf("packets %s %s and the hosts %v: %+v", direction, n.name, others, way)))
+	}
+}
+
+// slowLinks delays the packets from a node's peers more and more, as a queue that fills does. No pause is long enough
+// for a timeout, so the node falls behind without noticing.
+func (w *world) slowLinks() {
+	const step, interval, delayMax = 200 * time.Millisecond, 500 * time.Millisecond, 4 * time.Second
+	n := pick(w, w.prod.nodes...)
+	defer w.site.repairLinks()
+	length := w.outage(fmt.Sprintf("packets from the peers to %s take up to %v", n.name, delayMax))
+	delay := goodLink.Delay
+	for range length / interval {
+		delay = min(delay+step, delayMax)
+		for _, host := range w.prod.hosts {
+			w.site.Set(host, n.host, wire.Way{Delay: delay})
+		}
+		w.rest(interval)
 	}
 }
 
