@@ -130,6 +130,7 @@ type Controller struct {
 	lease      lease
 	unheard    time.Duration // how long the node has been out of touch with the controller
 	foundAt    *int64        // the metadata offset with which the node last became current; nil while it is not
+	synced     syncPoint     // waits to be in force
 	successors successors
 	quorumLost bool             // as the partition host was told
 	number     uint64           // of the last proposal of deciders that resigned
@@ -167,6 +168,7 @@ func (c *Controller) Receive(ctx *actors.Context, msg any) {
 		c.member.Tick()
 		c.cfg.Images.metadataFlushAge.Store(int64(c.tick) * c.member.FlushTicks())
 		c.checkOutdated()
+		c.sync()
 		if c.decider != nil {
 			c.decider.members(c.broker.image)
 			c.resignIfDemoted()
@@ -279,6 +281,21 @@ func (c *Controller) noteInTouch(current bool) {
 	}
 	published := c.broker.published
 	c.cfg.Images.inTouch.Store(current && (published == nil || published.MetadataOffset >= *c.foundAt))
+}
+
+// syncPoint is a request of Images.RequestSync, and the metadata offset that fulfils it.
+type syncPoint struct {
+	request uint64
+	offset  int64
+}
+
+// sync sets Images.Synced. It runs at every tick.
+func (c *Controller) sync() {
+	request := c.member.Sync(c.cfg.Images.syncRequested.Load())
+	if published := c.broker.published; published != nil && published.MetadataOffset >= c.synced.offset {
+		c.cfg.Images.synced.Store(c.synced.request)
+		c.synced = syncPoint{request, c.broker.image.MetadataOffset}
+	}
 }
 
 // heartbeat does what is due in every broker.heartbeat.interval.ms.

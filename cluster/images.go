@@ -25,6 +25,8 @@ type Images struct {
 	outdated         atomic.Bool
 	leaseEnd         atomic.Int64 // see LeaseEnd
 	metadataFlushAge atomic.Int64 // of the running flush of the metadata log, as a time.Duration
+
+	syncRequested, synced atomic.Uint64
 }
 
 type inForce struct {
@@ -56,6 +58,14 @@ func (i *Images) InTouch() bool { return i.inTouch.Load() }
 func (i *Images) MayLag() bool {
 	return !i.InTouch() || i.Outdated() || time.Duration(i.metadataFlushAge.Load()) > time.Second
 }
+
+// RequestSync asks for every change that the cluster has committed so far, and returns the number of the request. A
+// node that is InTouch can still be seconds behind. It does not block.
+func (i *Images) RequestSync() uint64 { return i.syncRequested.Add(1) }
+
+// Synced returns the latest request of RequestSync whose changes are in every image that is loaded afterwards. It takes
+// a few ticks of the controller, and does not advance without a quorum.
+func (i *Images) Synced() uint64 { return i.synced.Load() }
 
 // OnChange has f hear of every image from the first on, with what changed; of the first everything did, and the delta is empty. It is
 // called on the controller's turn, after the image is in force and before any command that made it so is answered; it may only send.

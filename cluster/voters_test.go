@@ -30,7 +30,8 @@ type voter struct {
 	pid    actors.PID
 	images *Images
 	ready  bool
-	cut    bool // from the others
+	cut    bool          // from the others
+	delay  time.Duration // of what it receives
 	wires  map[protocol.NodeID]actors.PID
 }
 
@@ -141,7 +142,7 @@ func (v *voters) send(from, to *voter, arrive func()) {
 	if from.cut || to.cut || from.proc.Dead() {
 		return
 	}
-	v.w.After(time.Millisecond, func() {
+	v.w.After(time.Millisecond+to.delay, func() {
 		if !to.proc.Dead() {
 			arrive()
 		}

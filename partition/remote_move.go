@@ -8,6 +8,9 @@ import (
 	"github.com/troupe-broker/troupe/partition/status"
 )
 
+// MetadataSync lets tiered storage and backups make sure that the node's metadata is current.
+type MetadataSync = tiering.Sync
+
 // RemoteNodeStores are the object stores that a registered node has named.
 type RemoteNodeStores = tiering.NodeStores
 

@@ -118,6 +118,7 @@ type Member struct {
 	cold      coldStart
 	warm      bool // it has caught up with a leader since its start
 	elected   elected
+	syncing   syncing
 
 	applied     uint64
 	current     uint64 // how far the log was committed when the member found a leader, after the start or a time without one; 0 until it is told
@@ -337,6 +338,7 @@ func (m *Member) pump() {
 			if m.current == 0 && bytes.Equal(s.RequestCtx, m.question()) {
 				m.current = s.Index
 			}
+			m.noteSync(s)
 		}
 		for _, msg := range ready.Messages {
 			switch msg.GetTo() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,8 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 )
 
-// metadataPatience is how long this node's metadata may be behind that of a table's last writer.
-const metadataPatience = 2 * time.Second
+// syncTimeout bounds the wait for current metadata, which is looked for every syncPoll.
+const syncTimeout, syncPoll = 3 * time.Second, 20 * time.Millisecond
 
 // owner is an iceberg.Owner. Its stamp is the cluster ID and the controller's term, whose random ID no copy draws too.
 type owner struct{ image func() *image.Image }
@@ -30,28 +31,50 @@ func (o owner) Stamp() string {
 	return fmt.Sprintf("%s/%d/%x", img.ClusterID, img.Term().Term, img.Term().ID)
 }
 
-func (o owner) Follows(ctx context.Context, stamp string) bool {
+func (o owner) Follows(_ context.Context, stamp string) bool {
 	var p protocol.MetadataPosition
 	term, sameCluster := strings.CutPrefix(stamp, o.image().ClusterID+"/")
 	_, err := fmt.Sscanf(term, "%d/%x", &p.Term, &p.ID)
-	if !sameCluster || err != nil {
-		return false
-	}
-	if p.Term > o.image().Term().Term {
-		sleep.For(ctx, metadataPatience)
-	}
-	return o.image().Includes(p)
+	return sameCluster && err == nil && o.image().Includes(p)
 }
 
 // errLagging takes the place of a reason to stop that a node's outdated metadata or logs can explain.
 var errLagging = fmt.Errorf("this broker may not have current metadata (%w)", connect.ErrRetriable)
 
-// unlessLagging keeps a node that the others have replaced from calling their table foreign, or its log truncated.
-func unlessLagging(err error, mayLag bool) error {
-	if mayLag && errors.As(err, new(*iceberg.StopError)) {
+// metadata is the part of cluster.Images that tells whether the node lags.
+type metadata interface {
+	Load() *image.Image
+	RequestSync() uint64
+	Synced() uint64
+}
+
+// unlessLagging keeps a node that the others have replaced from calling their table foreign, or its log truncated. A
+// reason to stop counts only if the leaders at the start of its session still lead.
+func unlessLagging(ctx context.Context, err error, m metadata, topic protocol.TopicID, start *image.Image) error {
+	if !errors.As(err, new(*iceberg.StopError)) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	for request := m.RequestSync(); m.Synced() < request; {
+		if !sleep.For(ctx, syncPoll) {
+			return errLagging
+		}
+	}
+	now := m.Load()
+	if now.Term().ID != start.Term().ID || !slices.Equal(leaderEpochs(now, topic), leaderEpochs(start, topic)) {
 		return errLagging
 	}
 	return err
+}
+
+func leaderEpochs(img *image.Image, topic protocol.TopicID) (epochs []protocol.LeaderEpoch) {
+	if t, exists := img.TopicByID(topic); exists {
+		for _, p := range t.EachPartition {
+			epochs = append(epochs, p.LeaderEpoch)
+		}
+	}
+	return epochs
 }
 
 // checkBranch keeps a branch from taking a name that its original may need later. A table that does not exist yet has

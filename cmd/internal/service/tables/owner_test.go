@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/iceberg"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/testkit"
+	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -45,12 +47,35 @@ func TestAColdCopyLeavesTheTableOfItsOriginalAloneUntilItIsClaimed(t *testing.T)
 	original.awaitProblem(protocol.TableStopped, "belongs to another cluster")
 }
 
+// fixedMetadata has an image, and has fulfilled the sync requests up to a number.
+type fixedMetadata struct {
+	image  *image.Image
+	synced uint64
+}
+
+func (m fixedMetadata) Load() *image.Image  { return m.image }
+func (m fixedMetadata) RequestSync() uint64 { return 1 }
+func (m fixedMetadata) Synced() uint64      { return m.synced }
+
 func TestANodeThatMayLagDoesNotStopATable(t *testing.T) {
+	t.Parallel()
+	f := start(t, 1)
+	f.cluster.CreateTopic("orders", 1)
+	before := f.cluster.Node(1).Images().Load()
+	f.cluster.Stop(1)
+	f.cluster.Restart(1)
+	after := f.cluster.Node(1).Images().Load()
+	topic, _ := before.Topic("orders")
 	stop := fmt.Errorf("table t: %w", &iceberg.StopError{Problem: "it belongs to another cluster"})
-	if err := unlessLagging(stop, true); !isTransient(err) {
-		t.Errorf("a lagging node has %v", err)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := unlessLagging(ended, stop, fixedMetadata{before, 0}, topic.ID, before); !isTransient(err) {
+		t.Errorf("a node that cannot sync has %v", err)
 	}
-	if err := unlessLagging(stop, false); !errors.Is(err, stop) {
+	if err := unlessLagging(t.Context(), stop, fixedMetadata{after, 1}, topic.ID, before); !isTransient(err) {
+		t.Errorf("a node that has missed an election has %v", err)
+	}
+	if err := unlessLagging(t.Context(), stop, fixedMetadata{before, 1}, topic.ID, before); !errors.Is(err, stop) {
 		t.Errorf("a current node has %v", err)
 	}
 }

@@ -64,12 +64,13 @@ func (r *runner) run(ctx context.Context) {
 	polling.Go(func() { r.poll(ctx) })
 	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
 		began := time.Now()
-		err := r.session(ctx)
+		images := r.source.node.Images()
+		start := images.Load()
+		err := unlessLagging(ctx, r.session(ctx), images, r.source.id, start)
 		if ctx.Err() != nil {
 			return
 		}
 		r.report.update(func() { r.report.earlier = r.report.table })
-		err = unlessLagging(err, r.source.node.Images().MayLag())
 		if !errors.Is(err, errStarting) {
 			r.setProblem(err)
 			r.failed = true

@@ -96,6 +96,7 @@ func (b *Backups) metadata() backup.Metadata {
 	if !b.Ready() {
 		return backup.Metadata{}
 	}
+	sync := syncOf(b.Images)
 	img, values := b.Images.Load(), b.Images.Broker().Values()
 	series, _ := config.Find(img.DefaultBrokerConfig(), config.BackupSeries)
 	alarm, _ := config.Find(img.DefaultBrokerConfig(), config.BackupDamage)
@@ -110,7 +111,7 @@ func (b *Backups) metadata() backup.Metadata {
 		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: b.Images.InTouch(),
 		Cluster: b.Cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
 		Includes: img.Includes, Live: liveNodes(img), Restores: restores, Remembered: series, Alarm: alarm,
-		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch,
+		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch, Sync: sync,
 		Partitions: func(yield func(backup.Leadership) bool) {
 			for t := range img.EachTopic {
 				source, _ := config.Find(t.Config, record.MirrorSource)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -95,10 +96,16 @@ func liveNodes(img *image.Image) (live []protocol.NodeID) {
 	return live
 }
 
+// syncOf must be called before the image is loaded.
+func syncOf(images *cluster.Images) partition.MetadataSync {
+	return partition.MetadataSync{Request: images.RequestSync, Done: images.Synced()}
+}
+
 func (r *Tiered) metadata() partition.RemoteMetadata {
 	if !r.Joined() {
 		return partition.RemoteMetadata{}
 	}
+	sync := syncOf(r.Images)
 	img := r.Images.Load()
 	live := liveNodes(img)
 	return partition.RemoteMetadata{
@@ -106,7 +113,7 @@ func (r *Tiered) metadata() partition.RemoteMetadata {
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),
 		Housekeeper: len(live) > 0 && live[0] == r.Node, Live: live, Restoring: CheckRestoring(img) != nil,
 		Records: img.Level() >= image.LevelActiveStore, Active: img.ActiveStore(), Stores: img.StoresInUse(r.locations),
-		MayLag:       r.Images.MayLag(),
+		MayLag: r.Images.MayLag(), Sync: sync,
 		Nodes:        func() []partition.RemoteNodeStores { return nodeStores(img) },
 		MoveObstacle: func() string { return r.moveObstacle(img) },
 		Topic: func(id protocol.TopicID) partition.RemoteTopic {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
 // uploadTimeout is how long an agent may take beyond its patience to finish a round.
@@ -30,8 +31,8 @@ type coordinator struct {
 	// catalog is nil until the series is known. Invariant: its entry was read from the store or created there.
 	catalog *points.Catalog
 	checked bool // the store has passed its access check
-	// foreignSince is when the metadata was first seen to lack the position of a series. It is monotonic.
-	foreignSince time.Duration
+	// lags has the series whose positions the metadata lacks, until one is chosen.
+	lags map[string]tiering.LagCheck
 	// doubted is the last audit whose damage to the entries was acted on.
 	doubted *audited
 	// lost says that the store lacks the series that the cluster remembers.
@@ -53,7 +54,7 @@ type coordinator struct {
 }
 
 func (s *Service) newCoordinator() actors.Actor {
-	return &coordinator{task: task{Service: s}, key: s.keys.ID()}
+	return &coordinator{task: task{Service: s}, key: s.keys.ID(), lags: map[string]tiering.LagCheck{}}
 }
 
 // Receive implements actors.Actor.

@@ -81,6 +81,7 @@ type Metadata struct {
 	Exclude []string
 	// OwnBackup is that of the protocol.Restore that has created the cluster.
 	OwnBackup bool
+	Sync      tiering.Sync
 	// SettingsWithout replaces Settings if Extended is set.
 	SettingsWithout func(status.Omissions) ([]byte, error)
 }

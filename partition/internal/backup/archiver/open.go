@@ -126,9 +126,7 @@ func (a *attempt) choose(found []candidate, highest int, done func(error)) {
 	}
 	c, meta := found[0], a.config.Metadata()
 	if !meta.Includes(protocol.MetadataPosition(c.Metadata)) {
-		a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono())
-		reachable := c.Metadata.Term > meta.Position.Term || c.Metadata.ID == meta.Position.ID
-		if reachable && a.ctx.Mono()-a.foreignSince < 3*a.stepTimeout() {
+		if tiering.MayBeAhead(c.Metadata, meta.Position) && !a.isForeign(c, meta) {
 			done(errors.New("the backup was last written with metadata that this node does not have"))
 			return
 		}
@@ -139,7 +137,7 @@ func (a *attempt) choose(found []candidate, highest int, done func(error)) {
 		if err == nil {
 			a.series = c.Series
 			a.catalog = catalog
-			a.foreignSince = 0
+			clear(a.lags)
 			done(nil)
 			return
 		}
@@ -149,6 +147,13 @@ func (a *attempt) choose(found []candidate, highest int, done func(error)) {
 		}
 		a.choose(found[1:], highest, done)
 	})
+}
+
+func (a *attempt) isForeign(c candidate, meta Metadata) bool {
+	lag := a.lags[c.Name]
+	foreign := lag.Foreign(c.Metadata, meta.Includes, meta.Sync)
+	a.lags[c.Name] = lag
+	return foreign
 }
 
 func (a *attempt) create(name string, done func(error)) {
@@ -163,7 +168,7 @@ func (a *attempt) create(name string, done func(error)) {
 	}
 	a.series = Open(a.root, name)
 	a.catalog = nil
-	a.foreignSince = 0
+	clear(a.lags)
 	a.commit(empty, func(err error) {
 		if err == nil {
 			a.ctx.Logger().Info("began a backup series", "series", name, "url", a.config.URL)

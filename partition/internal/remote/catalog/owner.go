@@ -12,20 +12,16 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
-// foreignPatience is how long the metadata may lack the catalog's position before that is reported. Another node's
-// metadata can be a moment ahead.
-const foreignPatience = 2 * time.Second
-
 const claimAdvice = "run 'troupe cluster tiering claim'"
 
 // ownership is the actor's state of deciding whether it may write.
 type ownership struct {
 	// alone says that no other copy of the cluster has shown itself since the start.
 	// Invariant: it never becomes false again.
-	alone        bool
-	foreignSince time.Duration // monotonic; 0 unless the catalog has another owner
-	foreign      bool          // that has been reported
-	moved        error         // says that the other owner has left the store
+	alone   bool
+	lag     tiering.LagCheck // zero while the cluster owns the catalog
+	foreign bool             // another owner has been reported
+	moved   error            // says that the other owner has left the store
 }
 
 func owns(meta Metadata, c *tiering.Catalog) bool {
@@ -106,9 +102,9 @@ func damaged(err error) error {
 func (a *actor) reportOwner(meta Metadata) {
 	var foreign error
 	if c := a.catalog; c == nil || owns(meta, c) {
-		a.foreignSince = 0
+		a.lag = tiering.LagCheck{}
 	} else {
-		foreign = cmp.Or(a.moved, whyForeign(c, meta, a.waited(meta, a.ctx.Mono())))
+		foreign = cmp.Or(a.moved, a.whyForeign(c, meta))
 	}
 	a.foreign = foreign != nil
 	if foreign == nil && !a.mayUseLocation(meta) {
@@ -118,29 +114,16 @@ func (a *actor) reportOwner(meta Metadata) {
 	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign, errUnchecked(meta)))
 }
 
-// waited is for how long the node could have caught up with a catalog that it does not own.
-func (o *ownership) waited(meta Metadata, now time.Duration) time.Duration {
-	if o.foreignSince == 0 || meta.MayLag && !o.foreign {
-		o.foreignSince = now
-	}
-	return now - o.foreignSince
-}
-
 // whyForeign describes a catalog that the cluster does not own. It returns nil while the metadata may only be behind.
-func whyForeign(c *tiering.Catalog, meta Metadata, waited time.Duration) error {
+func (o *ownership) whyForeign(c *tiering.Catalog, meta Metadata) error {
 	switch {
 	case c.Cluster != meta.Cluster:
 		return errForeign("cluster " + c.Cluster + " owns the store")
-	case mayBeAhead(c.Metadata, meta.Position) && waited < foreignPatience:
+	case tiering.MayBeAhead(c.Metadata, meta.Position) && !o.lag.Foreign(c.Metadata, meta.Includes, meta.Sync):
 		return nil
 	}
 	return errForeign("the store was last written with cluster metadata that this broker does not have, " +
 		"so the cluster was restored from a backup or a copy of it is running")
-}
-
-// mayBeAhead reports whether this node's metadata can still reach a position that it lacks.
-func mayBeAhead(p tiering.Position, own protocol.MetadataPosition) bool {
-	return p.Term > own.Term || p.ID == own.ID
 }
 
 func errForeign(why string) error {

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
@@ -29,19 +28,18 @@ func TestDifferentStoresAreReportedBelowLevel5(t *testing.T) {
 func TestACatalogIsNotForeignWhileTheNodeMayLag(t *testing.T) {
 	ahead := &tiering.Catalog{}
 	ahead.Metadata.Term = 2
+	meta := Metadata{
+		Position: protocol.MetadataPosition{Term: 1}, Includes: func(protocol.MetadataPosition) bool { return false },
+		Sync: tiering.Sync{Request: func() uint64 { return 8 }, Done: 7},
+	}
 	var o ownership
-	now := time.Second
-	for i, step := range []struct{ mayLag, foreign bool }{
-		{true, false}, {true, false}, {true, false}, // however long it is cut off
-		{false, false}, // it gets the time to catch up
-		{false, true},
-		{true, true}, // a problem does not end with the connection
-	} {
-		meta := Metadata{MayLag: step.mayLag, Position: protocol.MetadataPosition{Term: 1}}
-		o.foreign = whyForeign(ahead, meta, o.waited(meta, now)) != nil
-		if o.foreign != step.foreign {
-			t.Errorf("step %d: foreign is %v", i, o.foreign)
+	for range 3 {
+		if err := o.whyForeign(ahead, meta); err != nil {
+			t.Fatalf("before the sync: %v", err)
 		}
-		now += foreignPatience * 3 / 4
+	}
+	meta.Sync.Done = 8
+	if o.whyForeign(ahead, meta) == nil {
+		t.Error("it is not foreign after the sync")
 	}
 }

@@ -17,6 +17,7 @@ type Metadata struct {
 	Ready bool
 	// MayLag says that the node is cut off, or cannot store metadata, so that other nodes may be far ahead.
 	MayLag bool
+	Sync   tiering.Sync
 	// Supported says that the feature level allows tiered storage.
 	Supported bool
 	Cluster   string
