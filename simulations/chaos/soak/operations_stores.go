@@ -32,6 +32,7 @@ func (w *world) moveBackup() {
 	previous, next := c.prefixOf("backup.url"), fmt.Sprint("backup-", w.rng.IntN(1e9))
 	series := "/backups/" + c.awaitPoint().Series + "/"
 	w.site.copy(previous+series+"catalog/", next+series+"catalog/")
+	w.rest(w.seconds(0, 15)) // restore points expire during the copy of a large backup
 	w.site.copy(previous+series, next+series, "catalog", "acks")
 	c.configure(map[string]string{"backup.url": bucketURL + next})
 	c.roll(func() {

@@ -241,6 +241,40 @@ func TestABackupMovesWithItsHistory(t *testing.T) {
 	}
 }
 
+// The cluster deletes expired objects while they are copied, so the copy of the catalog can have points without them.
+func TestAMovedBackupMayLackOnlyTheObjectsOfExpiredPoints(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"expired records", "expired metadata", "expired entry", "retained records"} {
+		t.Run(name, func(t *testing.T) {
+			w := start(t, troupetest.Set("backup.interval.ms", "20"))
+			age, object, _ := strings.Cut(name, " ")
+			old, paths := w.oldPoint()
+			w.awaitRemembered()
+			w.until("a snapshot follows", func() bool {
+				return object != "entry" || w.status().Latest.Point/64 > old.Point/64
+			})
+			w.Stop(1)
+			w.must(os.Remove(paths[object]))
+			target := t.TempDir()
+			w.must(os.CopyFS(filepath.Join(target, "backups"), os.DirFS(filepath.Join(w.bucket, "backups"))))
+			w.bucket = target
+			troupetest.Set("backup.url", w.url())(w.Cluster)
+			if age == "expired" {
+				troupetest.Set("backup.retention.ms", "1")(w.Cluster)
+			}
+			w.Restart(1)
+			w.awaitPoint() // which follows the audit
+			s := w.status()
+			if (s.Problem == "") != (age == "expired") {
+				t.Errorf("the problem is %q", s.Problem)
+			}
+			if len(s.Damaged) == 0 && s.Oldest.Point <= old.Point {
+				t.Errorf("point %d is neither marked nor expired", old.Point)
+			}
+		})
+	}
+}
+
 func TestAMoveWithoutTheHistoryMustBeAccepted(t *testing.T) {
 	w := start(t)
 	w.awaitRemembered()

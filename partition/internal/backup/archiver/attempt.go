@@ -280,17 +280,25 @@ func (a *attempt) encodeSettings() ([]byte, error) {
 	return a.meta.Settings()
 }
 
+func (a *attempt) expireBefore(oldest points.Ref) {
+	if oldest.Point > a.header.Oldest.Point && oldest.Point <= a.header.Latest.Point {
+		a.header.Oldest = oldest
+	}
+}
+
 func (a *attempt) write(done func(error)) {
 	if a.outcome != consistent && a.ctx.Mono() < a.entryAt+a.config.Interval {
 		done(nil) // the agents keep their drafts
 		return
 	}
-	if f := a.currentFindings(); f != nil && f.oldest.Point > a.header.Oldest.Point &&
-		f.oldest.Point <= a.header.Latest.Point {
-		a.header.Oldest = f.oldest
+	if f := a.currentFindings(); f != nil {
+		a.expireBefore(f.oldest)
 	}
-	if f := a.auditOf(a.series.Name); f != nil && f.alarmed {
-		a.header.Damage = f.damage
+	if f := a.auditOf(a.series.Name); f != nil {
+		a.expireBefore(f.expiry)
+		if f.alarmed {
+			a.header.Damage = f.damage
+		}
 	}
 	var next *provenEntry
 	a.root.Offload(func() (err error) {

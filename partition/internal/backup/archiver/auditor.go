@@ -23,6 +23,9 @@ const hashSpace = 1<<31 - 1
 type audited struct {
 	series string
 	oldest int64
+	// expiry, unless zero, is the oldest point that the retention keeps. Damage before it is not recorded, so the next
+	// entry must have no earlier point.
+	expiry points.Ref
 	damage *points.Damage
 	// These say what the latest point lacks: objects of logs (see request.Redo), its metadata object, or entries.
 	redo     map[string]int64
@@ -152,12 +155,24 @@ func (a *auditor) begin(w *written) {
 			done(nil)
 			return
 		}
-		series.Last(func(e *points.Entry, err error) { // points may have expired meanwhile
-			if err == nil && e != nil {
-				r.oldest = max(r.oldest, e.Oldest.Point)
-			}
-			r.entries = IsDamage(err)
+		a.skipExpired(series, r, done)
+	})
+}
+
+// skipExpired advances r.oldest past the points whose objects may have been collected: by this cluster during the
+// audit, or in another store while the series was copied from there, after its catalog.
+func (a *auditor) skipExpired(series Series, r *audited, done func(error)) {
+	series.Last(func(e *points.Entry, err error) {
+		r.entries = IsDamage(err)
+		if err != nil || e == nil {
 			done(err)
+			return
+		}
+		limit := a.ctx.Now().UnixMilli() - a.config.Retention.Milliseconds()
+		series.Search(e.Header, limit, func(expiry points.Ref, err error) {
+			r.expiry = expiry
+			r.oldest = max(r.oldest, e.Oldest.Point, expiry.Point)
+			done(exceptDamage(err))
 		})
 	})
 }
