@@ -70,9 +70,14 @@ func (g *greeting) seeksForRestore() bool {
 // checkEmptyPeer refuses a node without a cluster, which may be one of the original's with a new disk. Such a node
 // joins a restored cluster only through its own peer.join, and only after the bootstrap.
 func (g *greeting) checkEmptyPeer() error {
-	if g.peer.Cluster == "" && !g.peer.Client && (g.self.restoring() || g.seeksForRestore()) {
+	switch {
+	case g.peer.Cluster != "" || g.peer.Client:
+	case g.self.restoring():
 		return &EndError{EndedCluster, "one node restores a backup and the other does not: " +
 			"run the same troupe restore on every node of the new cluster"}
+	case g.seeksForRestore():
+		return &EndError{EndedCluster, "one node has no cluster yet, and the other's was restored from a backup: " +
+			"a new node joins that only through its own peer.join"}
 	}
 	return nil
 }
