@@ -44,7 +44,7 @@ var (
 	goroutines    = measure{title: "Goroutines", slack: 15}
 	descriptors   = measure{title: "File descriptors, except those of segments", slack: 20}
 	segmentFiles  = measure{title: "Open files of segments", slack: 100, stored: true}
-	metricSeries  = measure{title: "Metric series", slack: 20}
+	metricSeries  = measure{title: "Distinct metric series of a cluster", slack: 20}
 	metadataBytes = measure{title: "Metadata log, KiB", slack: 8192} // it is deleted in segments of that size
 	snapshotSize  = measure{title: "Records of the metadata snapshot, except IDs of deleted topics", slack: 40}
 	objectCount   = measure{title: "Stored objects", slack: 100, stored: true}
@@ -81,11 +81,22 @@ func (t *watch) sampleLatency() {
 func (n *node) line() string { return fmt.Sprintf("%s, start %d", n.name, n.starts) }
 
 func (t *watch) sampleNodes() {
-	for _, n := range slices.Concat(t.w.prod.view().nodes, t.w.standby.view().nodes) {
+	t.sampleCluster(t.w.prod.view().nodes)
+	t.sampleCluster(t.w.standby.view().nodes)
+}
+
+// sampleCluster counts the distinct metric series of all nodes together. Those of one node also rise when it takes over
+// a role, such as a group's coordinator.
+func (t *watch) sampleCluster(nodes []node) {
+	series := map[string]float64{}
+	var lines []string
+	for _, n := range nodes {
+		lines = append(lines, n.line())
 		body, err := t.w.get(httpclient.Network{Dial: t.w.site.dialOn(n.host)}, "http://"+metricsAddress+"/metrics")
 		if err != nil {
 			continue // it is down
 		}
+		_ = os.WriteFile(t.w.path("logs", n.name+".metrics"), body, 0o644) // only for the reader of a finding
 		metrics := map[string]float64{}
 		for row := range strings.Lines(string(body)) {
 			if last := strings.LastIndexByte(row, ' '); last > 0 && row[0] != '#' {
@@ -99,10 +110,13 @@ func (t *watch) sampleNodes() {
 		segments, others := openFiles(n.process.cmd.Process.Pid)
 		t.note(segmentFiles, line, segments)
 		t.note(descriptors, line, others)
-		t.note(metricSeries, line, float64(len(metrics)))
+		maps.Copy(series, metrics)
 		if n.twoDisks {
 			t.note(metadataBytes, line, size(t.w.path(n.metadataDir(), metadataLog, "*"))/1024)
 		}
+	}
+	if len(series) > 0 {
+		t.note(metricSeries, strings.Join(lines, " + "), float64(len(series)))
 	}
 }
 
