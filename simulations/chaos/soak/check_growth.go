@@ -115,6 +115,8 @@ func (t *watch) sampleCluster(nodes []node) {
 			t.note(metadataBytes, line, size(t.w.path(n.metadataDir(), metadataLog, "*"))/1024)
 		}
 	}
+	// A histogram's fixed buckets would double the count, and so the share of it that passes as noise.
+	maps.DeleteFunc(series, func(name string, _ float64) bool { return strings.Contains(name, "_bucket{") })
 	if len(series) > 0 {
 		t.note(metricSeries, strings.Join(lines, " + "), float64(len(series)))
 	}
