@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/mutation"
 )
@@ -182,7 +183,7 @@ func (w *source) endTransaction(ctx context.Context) error {
 		records = nil
 		defer func() { _ = w.places.write(ctx, offsets) }()
 	}
-	if err := errors.Join(produce(ctx, w.client, records...), w.window.failure()); err != nil {
+	if err := errors.Join(batches.ProduceSync(ctx, w.client, records...), w.window.failure()); err != nil {
 		return err
 	}
 	w.reap(ctx)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/internal/statetopic"
 	"github.com/troupe-broker/troupe/actors/mutation"
@@ -285,5 +286,5 @@ func (o *Offsets) write(ctx context.Context, l ledger, connector string, offsets
 	if err != nil {
 		return err
 	}
-	return produce(ctx, o.client, records...)
+	return batches.ProduceSync(ctx, o.client, records...)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
@@ -60,7 +61,7 @@ func (w *source) writeRound(ctx context.Context) {
 		k := a.record
 		if p := (connect.Partition{Topic: k.Topic, Partition: k.Partition}); refused(a.err) || a.err == nil && rewritten[p] {
 			k = &kgo.Record{Topic: k.Topic, Partition: k.Partition, Key: k.Key, Value: k.Value, Headers: k.Headers, Timestamp: k.Timestamp}
-			if a.err = produce(ctx, w.client, k); ctx.Err() != nil {
+			if a.err = batches.ProduceSync(ctx, w.client, k); ctx.Err() != nil {
 				return
 			}
 			rewritten[p] = rewritten[p] || a.err == nil

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
@@ -655,7 +656,7 @@ func TestASinkWaitsForRoomForDeadLetters(t *testing.T) {
 	for range 50 {
 		all = append(all, &kgo.Record{Topic: "in", Key: make([]byte, 10_000), Value: []byte("unreadable")})
 	}
-	if err := produce(t.Context(), cl, all...); err != nil {
+	if err := batches.ProduceSync(t.Context(), cl, all...); err != nil {
 		t.Fatal(err)
 	}
 	s := spec(t, client, "topics", "in", "errors.tolerance", "all", "errors.deadletterqueue.topic.name", "dead", "errors.deadletterqueue.topic.replication.factor", "1",

@@ -1,29 +1,11 @@
 package task
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// produce writes records, and whatever is on its way already, at once. kgo's ProduceSync would linger, and wait longer than ctx for those that may have reached a
-// broker.
-func produce(ctx context.Context, client *kgo.Client, records ...*kgo.Record) (err error) {
-	written := make(chan error, len(records))
-	for _, r := range records {
-		client.Produce(ctx, r, func(_ *kgo.Record, err error) { written <- err })
-	}
-	if err := client.Flush(ctx); err != nil {
-		return err
-	}
-	for range records {
-		err = errors.Join(err, <-written)
-	}
-	return err
-}
 
 // advised says what to do about errors that do not pass by themselves.
 func advised(err error) error {
