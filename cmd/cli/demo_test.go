@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
@@ -118,6 +119,8 @@ func (d *demoRun) topic(name string) demoRun {
 func (d *demoRun) end(s syscall.Signal) {
 	d.await("actor application", func() bool { return d.Application.PID != 0 })
 	_ = d.cmd.Process.Signal(s)
+	dumpStacks := time.AfterFunc(testkit.Timeout, func() { _ = d.cmd.Process.Signal(syscall.SIGQUIT) })
+	defer dumpStacks.Stop()
 	if err := d.cmd.Wait(); err != nil && s != syscall.SIGKILL {
 		d.t.Errorf("%v: %v\n%s", s, err, d.cmd.Stderr)
 	}

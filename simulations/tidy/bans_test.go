@@ -40,6 +40,11 @@ var (
 var grants = []struct{ where, what, why string }{
 	{"actors/record", "sync", "pools of compression coders (sync.Pool only)"},
 	{"actors/record/reuse.go", "time.Now", "detects a synctest bubble; no result depends on it"},
+	{"actors/batches/produce.go", "chan", "franz-go calls promises on its own goroutines"},
+	{"actors/connect/mirror/exact_lost.go", "ProduceSync", "the producer is not idempotent"},
+	{"cmd/internal/clitest", "ProduceSync", "it prepares data for tests"},
+	{"transport/admin/browse/transaction.go", "ProduceSync", "the producer is closed when the context ends"},
+	{"transport/admin/browse/write.go", "ProduceSync", "the producer allows cancellation"},
 	{"actors/batches/gaps.go", "sync.Mutex", "franz-go's group callbacks run on its own goroutines"},
 	{"actors/mutation/on.go", "os", "reads TEST_MUTATION, only with the build tag mutate"},
 	{"actors/schema/codec", "sync.RWMutex", "a client library: its callers share the schema cache"},
@@ -143,6 +148,9 @@ func violations(f *source) (out []banned) {
 	if isPure || !listed(f.pkg, earthly) {
 		out = append(out, clockReads(f)...)
 	}
+	if !within(f.pkg, "simulations") {
+		out = append(out, unboundedProduces(f)...)
+	}
 	return out
 }
 
@@ -190,6 +198,18 @@ func clockReads(f *source) (out []banned) {
 		sel, ok := n.(*ast.SelectorExpr)
 		if ok && isPackage(f, sel.X, "time") && slices.Contains(timeCall, sel.Sel.Name) {
 			out = append(out, banned{sel.Pos(), "time." + sel.Sel.Name, "ask env.Clock, or take now as an argument"})
+		}
+		return true
+	})
+	return out
+}
+
+func unboundedProduces(f *source) (out []banned) {
+	const why = "franz-go ignores the context once a record is in flight: use batches.ProduceSync"
+	ast.Inspect(f.file, func(n ast.Node) bool {
+		sel, ok := n.(*ast.SelectorExpr)
+		if ok && sel.Sel.Name == "ProduceSync" && !isPackage(f, sel.X, module+"/actors/batches") {
+			out = append(out, banned{sel.Pos(), "ProduceSync", why})
 		}
 		return true
 	})

@@ -2,9 +2,12 @@ package worker
 
 import (
 	"context"
+	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -73,4 +76,25 @@ func TestWhoHasNotCaughtUpTakesNoOffice(t *testing.T) {
 	if err == nil || w.leads() {
 		t.Errorf("it leads: %v; %v", w.leads(), err)
 	}
+}
+
+func TestAChangeTimesOutWhileTheConfigTopicAcknowledgesNothing(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, h *hall) {
+		w := h.start()
+		defer w.stop(t)
+		var recovered atomic.Bool
+		time.AfterFunc(2*officeTimeout, func() { recovered.Store(true) })
+		h.cluster.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			if recovered.Load() {
+				return nil, nil, false
+			}
+			h.cluster.KeepControl()
+			return nil, io.EOF, true // closes the connection, so the records may have been written
+		})
+		_, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "steps"}, StateRunning)
+		if err == nil || recovered.Load() {
+			t.Errorf("the request waited until the topic had recovered: %v", err)
+		}
+		recovered.Store(true)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect/internal/zombies"
 )
 
@@ -54,7 +55,7 @@ func (o *office) write(ctx context.Context, records ...record) error {
 		all[i] = &kgo.Record{Topic: o.topic, Key: []byte(r.key), Value: r.value}
 	}
 	if err == nil {
-		err = o.client.ProduceSync(ctx, all...).FirstErr()
+		err = batches.ProduceSync(ctx, o.client, all...)
 	}
 	if err == nil {
 		err = o.client.EndTransaction(ctx, kgo.TryCommit)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
@@ -71,7 +72,7 @@ func sell(ctx context.Context, client *kgo.Client, encode encoder, first int) er
 	if err := client.BeginTransaction(); err != nil {
 		return err
 	}
-	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
+	if err := batches.ProduceSync(ctx, client, records...); err != nil {
 		return err
 	}
 	for range transactionTicks {

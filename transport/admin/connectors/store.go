@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 )
 
@@ -99,5 +100,5 @@ func Activities(statuses map[string][]byte, connector string) (out []Activity) {
 // SetState writes a connector's target state to a config topic.
 func SetState(ctx context.Context, c *kgo.Client, topic, connector string, to worker.State) error {
 	key, value := worker.Wish(connector, to)
-	return c.ProduceSync(ctx, &kgo.Record{Topic: topic, Key: key, Value: value}).FirstErr()
+	return batches.ProduceSync(ctx, c, &kgo.Record{Topic: topic, Key: key, Value: value})
 }
