@@ -40,7 +40,7 @@ var (
 	latency       = measure{title: "Median produce latency, ms"}
 	worstLatency  = measure{title: "Longest wait for an acknowledgement, ms"}
 	resident      = measure{title: "Resident memory, MiB"}
-	heap          = measure{title: "Heap goal, MiB", slack: 8}
+	heap          = measure{title: "Heap goal without pooled buffers, MiB", slack: 8}
 	goroutines    = measure{title: "Goroutines", slack: 15}
 	descriptors   = measure{title: "File descriptors, except those of segments", slack: 20}
 	segmentFiles  = measure{title: "Open files of segments", slack: 100, stored: true}
@@ -92,20 +92,12 @@ func (t *watch) sampleCluster(nodes []node) {
 	var lines []string
 	for _, n := range nodes {
 		lines = append(lines, n.line())
-		body, err := t.w.get(httpclient.Network{Dial: t.w.site.dialOn(n.host)}, "http://"+metricsAddress+"/metrics")
+		metrics, err := t.scrape(n)
 		if err != nil {
 			continue // it is down
 		}
-		_ = os.WriteFile(t.w.path("logs", n.name+".metrics"), body, 0o644) // only for the reader of a finding
-		metrics := map[string]float64{}
-		for row := range strings.Lines(string(body)) {
-			if last := strings.LastIndexByte(row, ' '); last > 0 && row[0] != '#' {
-				metrics[row[:last]], _ = strconv.ParseFloat(strings.TrimSpace(row[last:]), 64)
-			}
-		}
 		line := n.line()
 		t.note(resident, line, metrics["process_resident_memory_bytes"]/mebibyte)
-		t.note(heap, line, metrics["go_memstats_next_gc_bytes"]/mebibyte)
 		t.note(goroutines, line, metrics["go_goroutines"])
 		segments, others := openFiles(n.process.cmd.Process.Pid)
 		t.note(segmentFiles, line, segments)
@@ -120,6 +112,46 @@ func (t *watch) sampleCluster(nodes []node) {
 	if len(series) > 0 {
 		t.note(metricSeries, strings.Join(lines, " + "), float64(len(series)))
 	}
+}
+
+// download keeps the node's last response in the logs, for the reader of a finding.
+func (t *watch) download(n node, route, extension string) ([]byte, error) {
+	body, err := t.w.get(httpclient.Network{Dial: t.w.site.dialOn(n.host)}, "http://"+metricsAddress+route)
+	if err == nil {
+		_ = os.WriteFile(t.w.path("logs", n.name+extension), body, 0o644)
+	}
+	return body, err
+}
+
+func (t *watch) scrape(n node) (map[string]float64, error) {
+	body, err := t.download(n, "/metrics", ".metrics")
+	metrics := map[string]float64{}
+	for row := range strings.Lines(string(body)) {
+		if last := strings.LastIndexByte(row, ' '); last > 0 && row[0] != '#' {
+			metrics[row[:last]], _ = strconv.ParseFloat(strings.TrimSpace(row[last:]), 64)
+		}
+	}
+	return metrics, err
+}
+
+func (t *watch) sampleHeaps() {
+	for _, n := range slices.Concat(t.w.prod.view().nodes, t.w.standby.view().nodes) {
+		if goal, err := t.heapGoal(n); err == nil { // or it is down
+			t.note(heap, n.line(), goal/mebibyte)
+		}
+	}
+}
+
+// heapGoal first runs the two garbage collections that empty every sync.Pool. With GOMAXPROCS=16, pooled buffers and
+// compressors can be a third of the heap, and they follow the recent load.
+func (t *watch) heapGoal(n node) (float64, error) {
+	for range 2 {
+		if _, err := t.download(n, "/debug/pprof/heap?gc=1", ".heap"); err != nil {
+			return 0, err
+		}
+	}
+	metrics, err := t.scrape(n)
+	return metrics["go_memstats_next_gc_bytes"], err
 }
 
 // sampleSnapshots leaves out the IDs of deleted topics. A cluster keeps the last 65,536, which no run reaches.

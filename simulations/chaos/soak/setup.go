@@ -90,6 +90,7 @@ func (w *world) startWatching() {
 	go every(w.ctx, 5*time.Second, w.watch.sampleNodes)
 	go every(w.ctx, 15*time.Second, w.watch.sampleStore)
 	go every(w.ctx, 15*time.Second, w.watch.sampleSnapshots)
+	go every(w.ctx, 15*time.Second, w.watch.sampleHeaps)
 	go every(w.ctx, 3*time.Second, w.prod.churn)
 	go every(w.ctx, 2*time.Second, w.standby.churn)
 	for host := 1; host <= spareHost; host++ {
