@@ -13,6 +13,7 @@ db = duckdb.connect(config={"autoinstall_known_extensions": False, "autoload_kno
 for name in "httpfs", "avro", "iceberg":
     directory = files("duckdb_extension_" + name)
     db.load_extension(f"{directory}/extensions/v{duckdb.__version__}/{name}.duckdb_extension")
+db.execute("SET enable_progress_bar = false")  # a slow query would print it among the results
 db.execute("SET enable_external_file_cache = false")
 db.execute(f"""CREATE SECRET (TYPE s3, ENDPOINT '{sys.argv[1]}', KEY_ID '{sys.argv[2]}', SECRET '{sys.argv[3]}',
     REGION 'us-east-1', URL_STYLE 'path', USE_SSL false)""")
