@@ -46,7 +46,7 @@ var (
 	segmentFiles  = measure{title: "Open files of segments", slack: 100, stored: true}
 	metricSeries  = measure{title: "Distinct metric series of a cluster", slack: 20}
 	metadataBytes = measure{title: "Metadata log, KiB", slack: 8192} // it is deleted in segments of that size
-	snapshotSize  = measure{title: "Records of the metadata snapshot, except IDs of deleted topics", slack: 40}
+	snapshotSize  = measure{title: "Records of the metadata snapshot, except deletions and rollbacks", slack: 40}
 	objectCount   = measure{title: "Stored objects", slack: 100, stored: true}
 	objectBytes   = measure{title: "Stored KiB, except tables", slack: 4096, stored: true}
 
@@ -154,7 +154,8 @@ func (t *watch) heapGoal(n node) (float64, error) {
 	return metrics["go_memstats_next_gc_bytes"], err
 }
 
-// sampleSnapshots leaves out the IDs of deleted topics. A cluster keeps the last 65,536, which no run reaches.
+// sampleSnapshots leaves out the IDs of deleted topics. A cluster keeps the last 65,536, which no run reaches. It also
+// leaves out one truncation for each partition and rollback, which stays for replicas that may return.
 func (t *watch) sampleSnapshots() {
 	for _, n := range slices.Concat(t.w.prod.view().nodes, t.w.standby.view().nodes) {
 		if !n.twoDisks {
@@ -167,6 +168,8 @@ func (t *watch) sampleSnapshots() {
 		r := t.w.standby.query("debug log dump " + slices.Max(files))
 		if r.code == 0 { // or a newer one has replaced it
 			count := strings.Count(r.stdout, "\n") - strings.Count(r.stdout, " TopicGone ")
+			allowed := int(t.rollbacks.Load()) * strings.Count(r.stdout, " PartitionAdded ")
+			count -= min(allowed, strings.Count(r.stdout, " PartitionTruncated "))
 			t.note(snapshotSize, n.line(), float64(count))
 		}
 	}

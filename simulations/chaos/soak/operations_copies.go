@@ -63,6 +63,7 @@ func (w *world) migrate() {
 	w.apps.resume()
 	w.rest(w.seconds(1, 2))
 	w.apps.stop()
+	w.watch.rollbacks.Add(1)
 	target.troupe("migrate rollback %s", clusters)
 	w.apps.start(w.prod)
 	copier.stop()

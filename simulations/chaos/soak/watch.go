@@ -34,6 +34,7 @@ type watch struct {
 	healthLog io.Writer
 	denials   atomic.Int64 // of the intruder
 	churned   atomic.Int64 // rounds that came to their end
+	rollbacks atomic.Int64 // of migrations
 
 	mu sync.Mutex
 	// waiting has the time of each canary's unacknowledged record, or zero.
