@@ -61,7 +61,8 @@ func (w *source) writeRound(ctx context.Context) {
 		k := a.record
 		if p := (connect.Partition{Topic: k.Topic, Partition: k.Partition}); refused(a.err) || a.err == nil && rewritten[p] {
 			k = &kgo.Record{Topic: k.Topic, Partition: k.Partition, Key: k.Key, Value: k.Value, Headers: k.Headers, Timestamp: k.Timestamp}
-			if a.err = batches.ProduceSync(ctx, w.client, k); ctx.Err() != nil {
+			a.err = batches.ProduceSync(ctx, w.client, k)
+			if ctx.Err() != nil {
 				return
 			}
 			rewritten[p] = rewritten[p] || a.err == nil
