@@ -2,8 +2,6 @@ package troupetest
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // InMemory has the cluster open no port, and keep its files in memory where the system has a place for that (/dev/shm). Clients reach it by Dial or Env.
@@ -68,8 +67,8 @@ func (p *pipes) DialContext(ctx context.Context, network, address string) (net.C
 	if l != nil {
 		here, there := net.Pipe()
 		select {
-		case l.conns <- pipe{there, l.at}:
-			return pipe{here, l.at}, nil
+		case l.conns <- pipe{testkit.LikeSocket(there), l.at}:
+			return pipe{testkit.LikeSocket(here), l.at}, nil
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-l.closed:
@@ -110,21 +109,3 @@ type pipe struct {
 
 func (p pipe) LocalAddr() net.Addr  { return p.at }
 func (p pipe) RemoteAddr() net.Addr { return p.at }
-
-// Write fails as that of a socket does: clients try again after errors that they know.
-func (p pipe) Write(b []byte) (int, error) {
-	n, err := p.Conn.Write(b)
-	if errors.Is(err, io.ErrClosedPipe) {
-		err = &net.OpError{Op: "write", Net: "tcp", Err: os.NewSyscallError("write", syscall.EPIPE)}
-	}
-	return n, err
-}
-
-// Read does likewise.
-func (p pipe) Read(b []byte) (int, error) {
-	n, err := p.Conn.Read(b)
-	if errors.Is(err, io.ErrClosedPipe) {
-		err = net.ErrClosed
-	}
-	return n, err
-}
