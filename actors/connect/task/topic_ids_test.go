@@ -22,7 +22,8 @@ func TestTheIDOfADeniedTopicIsRequestedAgainLater(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer cluster.Close()
-		client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(network.DialContext))
+		dialer := kgo.Dialer(testkit.LikeSockets(network.DialContext))
+		client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), dialer)
 		if err != nil {
 			t.Fatal(err)
 		}

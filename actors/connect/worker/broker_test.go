@@ -33,7 +33,7 @@ func inVirtualTime(t *testing.T, test func(*testing.T, *hall)) {
 		var network kfake.VirtualNetwork
 		h := openWith(t, network.Listen)
 		h.dial = func(ctx context.Context, kind, address string) (net.Conn, error) {
-			conn, err := network.DialContext(ctx, kind, address)
+			conn, err := testkit.LikeSockets(network.DialContext)(ctx, kind, address)
 			if err != nil && ctx.Err() == nil {
 				return nil, syscall.ECONNREFUSED
 			}

@@ -25,6 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // swarm is a group of workers in time that only passes while nobody has anything to do, to which everything happens that the seed says: processes are killed, hosts
@@ -86,7 +87,7 @@ func (h *host) reach(ctx context.Context, network, address string) (net.Conn, er
 	}
 	c, err := h.swarm.network.DialContext(ctx, network, address)
 	if err == nil {
-		c = &far{c, h}
+		c = &far{testkit.LikeSocket(c), h}
 		h.swarm.mu.Lock()
 		h.conns = append(h.conns, c)
 		h.swarm.mu.Unlock()

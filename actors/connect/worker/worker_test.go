@@ -131,6 +131,7 @@ func (h *hall) startAt(address string, more ...string) *inmate {
 		h.t.Fatal(err)
 	}
 	i := &inmate{door: door}
+	h.t.Cleanup(i.shut) // also if the worker fails to start
 	go func() {
 		for {
 			c, err := door.Accept()
