@@ -36,7 +36,7 @@ func (q *queue) rewind() {
 func (q *queue) produce() {
 	q.t.Helper()
 	n, b := q.nodes[0], record.NewBuilder(record.Options{})
-	b.Append(1, nil, []byte("job"), nil)
+	b.Append(n.sys.Clock().Now().UnixMilli(), nil, []byte("job"), nil)
 	batch, _ := b.Build()
 	m := &protocol.Produce{Partition: q.tp, LeaderEpoch: -1, Acks: -1, Deadline: 1 << 62, Batch: batch}
 	if got, ok := asked[*protocol.Produced](n, func() (actors.PID, protocol.Code) { return n.table.Get(q.tp).PID, protocol.None }, m); !ok || got.Failed() {
@@ -78,7 +78,7 @@ func TestRecordsOutlastTheAbsenceOfTheirCoordinator(t *testing.T) {
 		}
 		q.nodes[1].returns()
 		q.sim.RunFor(30 * time.Second)
-		if got := q.take("m"); got != "[{0 0 2}]" {
+		if got := q.take("m"); got != "[{0 0 1}]" {
 			t.Errorf("hangs up: %v: with the coordinator back the member is given %s", hangsUp, got)
 		}
 	}

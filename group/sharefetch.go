@@ -33,6 +33,14 @@ type shareFetching struct {
 	owed     int                       // share-partitions that have to be saved before the answer
 	timed    bool
 	timer    actors.TimerID // of its deadline, if it is timed
+	grants   []shareGrant   // what it has acquired, oldest first
+}
+
+// shareGrant is one acquisition of a fetch.
+type shareGrant struct {
+	part  *sharePart
+	rows  []protocol.ShareAcquired
+	until time.Duration // when its locks end
 }
 
 // shareLook is a look at a partition beside the actors.
@@ -257,7 +265,8 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 		f.todo = slices.Insert(f.todo, 0, p.tp)
 	case !s.mayAcquire(ctx.Mono(), f, p):
 	default:
-		got := p.machine.Acquire(&s.config, ctx.Mono(), f.MemberID, l.Part, delivery.Wanted{
+		now := ctx.Mono()
+		got := p.machine.Acquire(&s.config, now, f.MemberID, l.Part, delivery.Wanted{
 			Records: f.MaxRecords - f.records, Exact: f.Exact, Batch: f.BatchSize,
 			NoLastDelivery: !s.mayTakeLast(ctx.Mono(), f.member, p.tp), NoDiscard: f.Native,
 		})
@@ -268,6 +277,7 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 			break
 		}
 		f.member.Acquired(ctx.Mono(), p.tp, p.machine)
+		f.grant(shareGrant{p, got, now + s.config.Lock})
 		row := f.row(p.tp)
 		row.Acquired = append(row.Acquired, got...)
 		if f.Native {
@@ -286,10 +296,48 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 	}
 }
 
+// grant notes an acquisition, so that it can be withdrawn until the response is sent.
+func (f *shareFetching) grant(g shareGrant) {
+	if len(f.grants) == 0 {
+		f.session.unsent = append(f.session.unsent, f)
+	}
+	f.grants = append(f.grants, g)
+}
+
+// forgetGrants makes what the fetch has acquired final.
+func (f *shareFetching) forgetGrants() {
+	if len(f.grants) > 0 {
+		f.grants = nil
+		f.session.unsent = slices.DeleteFunc(f.session.unsent, func(o *shareFetching) bool { return o == f })
+	}
+}
+
+// withdraw takes the records out of a session's unsent responses whose locks end by the given time. A response waits
+// for the coordinator, and its member may give up meanwhile. Counting that as a delivery would let a slow coordinator
+// discard a record that no member has seen.
+func (s *sharing) withdraw(at *shareSession, by time.Duration) {
+	for _, f := range slices.Clone(at.unsent) {
+		if f.grants[0].until > by {
+			continue
+		}
+		for _, g := range f.grants {
+			p, row := g.part, f.row(g.part.tp)
+			row.Acquired, row.Batches = nil, nil
+			if s.parts[p.tp] == p {
+				p.machine.Withdraw(&s.config, f.MemberID, g.rows, g.until)
+				s.changed(p)
+				p.doubted, s.stirred = p.given, true
+			}
+		}
+		f.forgetGrants()
+	}
+}
+
 // answer answers a fetch once all that it says is saved.
 func (s *sharing) answer(ctx *actors.Context, f *shareFetching) {
 	if f.over && !f.looking && f.owed == 0 && !f.done {
 		f.done = true
+		f.forgetGrants()
 		ctx.Send(f.ReplyTo, &protocol.ShareFetched{
 			Answer: protocol.Answer{ID: f.ID}, Lock: s.config.Lock, Rows: f.rows,
 			AckCodes: f.ackCodes, Settings: s.settings(),

@@ -53,8 +53,8 @@ func (p *sharePart) deadline() time.Duration {
 	return p.machine.Deadline()
 }
 
-// paused reports that records were taken back of which their member may never have heard, as that is not stored yet. Nothing is given out until it is: while the
-// coordinator is away they would be acquired and taken back again and again, and given up without ever having been delivered.
+// paused reports that records were taken back before their acquisition was stored. Nothing is given out until it is,
+// or every further fetch would wait for an absent coordinator too.
 func (p *sharePart) paused() bool { return p.stored < p.doubted }
 
 // shareBegin is where a group begins in a partition that it has not read.

@@ -61,6 +61,7 @@ type shareSession struct {
 	delivery.Session
 	connection actors.PID
 	fetching   *shareFetching
+	unsent     []*shareFetching // that have acquired records, and no response yet
 }
 
 func newSharing(place *sharesPlace, parent actors.PID, self *sharedHere) *sharing {
@@ -238,6 +239,11 @@ func (s *sharing) count(partitions int) {
 func (s *sharing) expire(now time.Duration) {
 	for _, p := range s.inOrder(func(p *sharePart) bool { return p.deadline() <= now }) {
 		for _, id := range p.machine.OverdueMembers(now) {
+			if at := s.sessions[id]; at != nil {
+				s.withdraw(at, now)
+			}
+		}
+		for _, id := range p.machine.OverdueMembers(now) {
 			p.doubted = p.given
 			if m := s.members[id]; m != nil {
 				m.Expired(now + s.config.Lock)
@@ -300,6 +306,7 @@ func (s *sharing) session(ctx *actors.Context, m *protocol.ShareFetch) (*shareSe
 			s.place.sessions.Add(s.user, 1)
 		} else {
 			s.interrupt(at)
+			s.withdraw(at, delivery.Never)
 			s.named -= len(at.Partitions)
 		}
 		at = &shareSession{connection: m.Connection}
@@ -342,6 +349,7 @@ func (s *sharing) interrupt(at *shareSession) {
 // endSession gives back all that a member has here.
 func (s *sharing) endSession(now time.Duration, member string) {
 	s.interrupt(s.sessions[member])
+	s.withdraw(s.sessions[member], delivery.Never)
 	s.named -= len(s.sessions[member].Partitions)
 	delete(s.sessions, member)
 	s.place.sessions.Add(s.user, -1)

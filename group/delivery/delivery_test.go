@@ -203,7 +203,15 @@ func TestRecordsFareAsOneByOne(t *testing.T) {
 				}
 				m, w := who.Draw(t, "who"), Wanted{Records: rapid.Int64Range(1, 6).Draw(t, "records"), Exact: rapid.Bool().Draw(t, "exact")}
 				given := int64(0)
-				for _, row := range p.Acquire(cfg, now, m, part, w) {
+				rows := p.Acquire(cfg, now, m, part, w)
+				if rapid.IntRange(0, 3).Draw(t, "unsent") == 0 { // the model does not change
+					p.Withdraw(cfg, m, rows, now+cfg.Lock)
+					for _, row := range rows {
+						looked = max(looked, row.Last+1)
+					}
+					break
+				}
+				for _, row := range rows {
 					for at := row.First; at <= row.Last; at++ {
 						f := &model[at]
 						if f.done || f.member != "" || f.count+1 != row.Count {

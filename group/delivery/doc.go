@@ -31,6 +31,7 @@
 //   - The runs are in order and without gaps from start to end. The first is not done, and no two neighbours could be one.
 //   - A record that is done is never given to anybody again; start and end do not fall.
 //   - The delivery count of a record never falls: not when its lock ends, nor when its member gives it back or goes away.
+//     Only a delivery that was never sent is not counted (Withdraw).
 //   - What State says, and New makes of it, differs in locks and rests only: what was acquired has come back, with its count, and a rest begins anew.
 //   - With key order a record is given out only when all earlier ones of its key are done; the state that says so is the one that says that it was given out.
 //   - The delivery limit discards a record only after a delivery during which its member held no other record of the
