@@ -45,6 +45,9 @@ type member struct {
 	links   map[protocol.NodeID]peer.Changed
 
 	partitions, coordinators actors.PID
+
+	metrics group.Metrics
+	logger  *slog.Logger // for the next boot; nil is the default
 }
 
 func newFleet(t *testing.T, seed uint64, topics ...string) *fleet {
@@ -78,6 +81,9 @@ func (n *member) boot() {
 	if testing.Verbose() {
 		logger = slog.New(slog.NewTextHandler(os.Stderr, nil)).With("on", n.id)
 	}
+	if n.logger != nil {
+		logger = n.logger
+	}
 	n.process = p
 	n.self = peer.Identity{Cluster: "c", Node: n.id, Directory: n.host.Name, Incarnation: [16]byte{byte(n.id), byte(p.Life >> 8), byte(p.Life), 1}}
 	n.sys = actors.NewSystem(actors.Config{Address: n.self.Address(), Env: p.Env(), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure, Trace: p.OnDeliver, Logger: logger})
@@ -94,6 +100,7 @@ func (n *member) boot() {
 	links, controller := n.links, n.spawn(actors.Spec{New: func() actors.Actor { return n.fleet }})
 	n.coordinators = n.spawn(group.NewHost(group.Config{
 		Node: n.id, Table: n.table, Images: n.images, Directory: n.groups, Controller: func() actors.PID { return controller }, ProducerIDs: controller,
+		Metrics: &n.metrics,
 		Reach: func(node protocol.NodeID, router string) actors.PID {
 			if c := links[node]; c.Up {
 				return c.Peer.Router(router)

@@ -25,6 +25,8 @@ type Metrics struct {
 	DeadLetters, DeadLetterFailures atomic.Int64
 	// ShareDeleted counts the offsets that were deleted before a share group received them.
 	ShareDeleted atomic.Int64
+	// ShareDiscarded counts the records that share groups discarded at their delivery limit, without a dead letter.
+	ShareDiscarded atomic.Int64
 	// Loaded counts records read at loading; Unknown those of kinds that are passed over, Damaged those that cannot be understood.
 	Loaded, Unknown, Damaged [kinds]atomic.Int64
 	// TransactionTimeouts counts the transactions that were aborted at their timeout.

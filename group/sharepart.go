@@ -180,6 +180,7 @@ func (s *sharing) opened(ctx *actors.Context, p *sharePart, m *protocol.ShareOpe
 	if m.State.Start >= 0 {
 		p.machine, p.begun, s.stirred = delivery.New(&s.config, ctx.Mono(), &m.State), true, true
 		s.watch(p)
+		s.reportDiscarded(ctx, p)
 		s.bury(ctx, p)
 		return
 	}

@@ -40,6 +40,7 @@ type sharing struct {
 	restsTo  time.Duration         // they do not before, as it was much work the last time
 	resting  bool                  // until the timer for that
 	trouble  string                // with dead letters, as the log was last told
+	discards discardLog
 
 	members  map[string]*shareMember
 	left     []*shareMember                   // whose sessions ended during this message
@@ -200,6 +201,7 @@ func (s *sharing) settle(ctx *actors.Context) {
 		ctx.After(s.restsTo-ctx.Mono(), shareRested{})
 	}
 	for _, p := range s.unsaved {
+		s.reportDiscarded(ctx, p)
 		s.bury(ctx, p)
 		s.save(ctx, p)
 		p.unsaved = false // not before: a burial may change it again

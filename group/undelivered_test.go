@@ -1,6 +1,8 @@
 package group_test
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,5 +64,70 @@ func TestAResponseThatWasNeverSentUsesNoDelivery(t *testing.T) {
 				t.Errorf("in the end the member receives %s", got)
 			}
 		})
+	}
+}
+
+func TestARecordThatIsDiscardedAtTheLimitIsReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		fail       func(*worker)
+		deliveries int
+	}{
+		"released":     {func(w *worker) { w.acknowledge(protocol.AckRelease) }, 2},
+		"disconnected": {(*worker).disconnect, 2},
+		"expired":      {func(w *worker) { w.sim.RunFor(jobLock * 11 / 10) }, 2},
+		"restarted": {func(w *worker) {
+			w.nodes[0].process.Kill()
+			w.nodes[0].returns()
+			w.sim.RunFor(jobLock)
+			w.disconnect()
+		}, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var log strings.Builder
+			j := newJobs(t, 1, map[string]any{"share.delivery.count.limit": 2})
+			leader, w := j.nodes[0], &worker{jobs: j, name: "a"}
+			leader.process.Kill()
+			leader.logger = slog.New(slog.NewTextHandler(&log, nil))
+			leader.returns()
+			j.sim.RunFor(5 * time.Second)
+			j.produce(j.partitions[0][0], 1)
+			w.fetch(10, false, time.Second)
+			w.acknowledge(protocol.AckReject) // deliberate, and so not reported
+			j.produce(j.partitions[0][0], 2)
+			for delivery := range c.deliveries {
+				w.fetch(10, false, 10*time.Second)
+				if len(w.held) != 1 || leader.metrics.ShareDiscarded.Load() != 0 {
+					t.Fatalf("delivery %d: the member holds %v, and the log has\n%s", delivery+1, w.held, &log)
+				}
+				c.fail(w)
+				w.held = nil
+			}
+			w.fetch(10, false, 10*time.Second)
+			counted := leader.metrics.ShareDiscarded.Load()
+			if counted != 1 || strings.Count(log.String(), "topic=t partition=0 offset=1 limit=2 unlogged=0") != 1 {
+				t.Errorf("%d are counted, and the log has\n%s", counted, &log)
+			}
+		})
+	}
+}
+
+func TestWarningsAboutDiscardedRecordsAreLimited(t *testing.T) {
+	var log strings.Builder
+	j := newJobs(t, 1, map[string]any{"share.delivery.count.limit": 2})
+	leader, w := j.nodes[0], &worker{jobs: j, name: "a"}
+	leader.process.Kill()
+	leader.logger = slog.New(slog.NewTextHandler(&log, nil))
+	leader.returns()
+	j.sim.RunFor(5 * time.Second)
+	j.produce(j.partitions[0][0], make([]byte, 20)...)
+	began := leader.sys.Clock().Mono()
+	for range 200 {
+		w.fetch(100, false, 20*time.Millisecond)
+		w.acknowledge(protocol.AckRelease)
+	}
+	seconds := int((leader.sys.Clock().Mono() - began) / time.Second)
+	lines := strings.Count(log.String(), "discarded a record")
+	if counted := leader.metrics.ShareDiscarded.Load(); counted != 20 || lines == 0 || lines > min(seconds+1, 19) {
+		t.Errorf("%d are counted in %d s, and the log has\n%s", counted, seconds, &log)
 	}
 }

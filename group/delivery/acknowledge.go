@@ -34,7 +34,7 @@ func (p *Partition) Acknowledge(c *Config, now time.Duration, member string, bat
 				if kind == protocol.AckRenew && c.NoRenewal {
 					return false, protocol.InvalidRecordState
 				}
-				edits = append(edits, edit{first, last, c.said(kind, now)})
+				edits = append(edits, edit{first, last, p.outcome(c, kind, now)})
 				changed = changed || kind != protocol.AckRenew
 			}
 			first = last + 1
@@ -58,13 +58,13 @@ func wellFormed(batches []protocol.Acknowledgement) bool {
 	return true
 }
 
-// said is what becomes of records by what a member says.
-func (c *Config) said(kind protocol.AckType, now time.Duration) func(*run) {
+// outcome is what becomes of records by what a member says.
+func (p *Partition) outcome(c *Config, kind protocol.AckType, now time.Duration) func(*run) {
 	switch kind {
 	case protocol.AckReject:
 		return c.giveUp(protocol.CauseRejected)
 	case protocol.AckRelease:
-		return c.release(now)
+		return p.release(c, now)
 	case protocol.AckRenew:
 		return func(r *run) { r.until = now + c.Lock }
 	default:

@@ -3,6 +3,8 @@ package delivery
 import (
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // lastAfter reports whether the delivery that follows count earlier ones is the last: the record is discarded if that
@@ -39,4 +41,25 @@ func (p *Partition) OverdueMembers(now time.Duration) (members []string) {
 	}
 	slices.Sort(members)
 	return slices.Compact(members)
+}
+
+// Discarded describes records that the delivery limit has discarded without a dead letter.
+type Discarded struct {
+	Records int64
+	Offset  int64 // of the latest
+}
+
+// exhaust gives up on records whose last delivery has failed.
+func (p *Partition) exhaust(c *Config, r *run) {
+	if !c.DeadLetters {
+		p.discarded = Discarded{Records: p.discarded.Records + r.records(), Offset: r.last}
+	}
+	c.giveUp(protocol.CauseExhausted)(r)
+}
+
+// TakeDiscarded returns what was discarded since the previous call, or since New.
+func (p *Partition) TakeDiscarded() Discarded {
+	d := p.discarded
+	p.discarded = Discarded{}
+	return d
 }

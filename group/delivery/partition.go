@@ -32,6 +32,7 @@ type Partition struct {
 	runs       []run
 	spare      []run  // what runs was before, for reuse
 	spans      []span // in order
+	discarded  Discarded
 	order
 }
 
@@ -82,7 +83,7 @@ func New(c *Config, now time.Duration, s *protocol.ShareState) *Partition {
 			next.rested = true
 		default:
 			next.final = c.lastDespiteRestarts(next.count)
-			c.release(now)(&next)
+			p.release(c, now)(&next)
 		}
 		if next.records() > 0 {
 			p.runs, p.end = join(p.runs, next), next.last+1
@@ -211,7 +212,7 @@ func (p *Partition) Overdue(now time.Duration) bool {
 
 // Expire takes back what was locked until now or before, and ends such rests. It reports whether there were any.
 func (p *Partition) Expire(c *Config, now time.Duration) bool {
-	release := c.release(now)
+	release := p.release(c, now)
 	return p.editAll(func(r *run) bool { return r.timed() && r.until <= now }, func(r *run) {
 		if r.fate == resting {
 			r.fate, r.until, r.rested = available, 0, true
@@ -223,7 +224,7 @@ func (p *Partition) Expire(c *Config, now time.Duration) bool {
 
 // Release takes back all that a member has. It reports whether that was anything.
 func (p *Partition) Release(c *Config, now time.Duration, member string) bool {
-	return p.editAll(func(r *run) bool { return r.fate == acquired && r.member == member }, c.release(now))
+	return p.editAll(func(r *run) bool { return r.fate == acquired && r.member == member }, p.release(c, now))
 }
 
 func (p *Partition) editAll(which func(*run) bool, do func(*run)) bool {
@@ -239,13 +240,13 @@ func (p *Partition) editAll(which func(*run) bool, do func(*run)) bool {
 
 // release makes acquired records available again, at once or after a backoff, or discards one on its last delivery.
 // A delivery that was not acquired as the last one discards nothing, even if the limit has been lowered since.
-func (c *Config) release(now time.Duration) func(*run) {
+func (p *Partition) release(c *Config, now time.Duration) func(*run) {
 	return func(r *run) {
 		final := r.final
 		r.fate, r.member, r.until, r.final = available, "", 0, false
 		switch {
 		case final && r.count >= c.DeliveriesMax:
-			c.giveUp(protocol.CauseExhausted)(r)
+			p.exhaust(c, r)
 		case r.count > 0 && c.Backoff > 0:
 			r.fate, r.until = resting, now+c.rest(r.count)
 		}

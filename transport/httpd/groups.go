@@ -47,6 +47,10 @@ func (c collector) groups(out chan<- prometheus.Metric) {
 	row{name: "troupe_share_deleted_offsets_total",
 		help: "Offsets deleted before a share group received them, in partitions led by this broker.",
 	}.counter(out, float64(m.ShareDeleted.Load()))
+	row{name: "troupe_share_discarded_records_total",
+		help: "Records that share groups discarded at their delivery limit without a dead letter, " +
+			"in partitions led by this broker.",
+	}.counter(out, float64(m.ShareDiscarded.Load()))
 	row{name: "troupe_share_dead_letter_failures_total", help: "Failed dead-letter writes; the records stay pending and the cause is logged."}.counter(out, float64(m.DeadLetterFailures.Load()))
 	of := func(name, help string) row { return row{name, help, []string{"topic"}} }
 	for i, topic := range []string{protocol.OffsetsTopic, protocol.TransactionsTopic} {
