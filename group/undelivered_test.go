@@ -67,6 +67,17 @@ func TestAResponseThatWasNeverSentUsesNoDelivery(t *testing.T) {
 	}
 }
 
+// newLoggedJobs returns a share group with a delivery limit of 2, and the log of node 0.
+func newLoggedJobs(t *testing.T) (*jobs, *strings.Builder) {
+	j, log := newJobs(t, 1, map[string]any{"share.delivery.count.limit": 2}), &strings.Builder{}
+	n := j.nodes[0]
+	n.process.Kill()
+	n.logger = slog.New(slog.NewTextHandler(log, nil))
+	n.returns()
+	j.sim.RunFor(5 * time.Second)
+	return j, log
+}
+
 func TestARecordThatIsDiscardedAtTheLimitIsReported(t *testing.T) {
 	for name, c := range map[string]struct {
 		fail       func(*worker)
@@ -83,13 +94,8 @@ func TestARecordThatIsDiscardedAtTheLimitIsReported(t *testing.T) {
 		}, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log strings.Builder
-			j := newJobs(t, 1, map[string]any{"share.delivery.count.limit": 2})
+			j, log := newLoggedJobs(t)
 			leader, w := j.nodes[0], &worker{jobs: j, name: "a"}
-			leader.process.Kill()
-			leader.logger = slog.New(slog.NewTextHandler(&log, nil))
-			leader.returns()
-			j.sim.RunFor(5 * time.Second)
 			j.produce(j.partitions[0][0], 1)
 			w.fetch(10, false, time.Second)
 			w.acknowledge(protocol.AckReject) // deliberate, and so not reported
@@ -97,7 +103,7 @@ func TestARecordThatIsDiscardedAtTheLimitIsReported(t *testing.T) {
 			for delivery := range c.deliveries {
 				w.fetch(10, false, 10*time.Second)
 				if len(w.held) != 1 || leader.metrics.ShareDiscarded.Load() != 0 {
-					t.Fatalf("delivery %d: the member holds %v, and the log has\n%s", delivery+1, w.held, &log)
+					t.Fatalf("delivery %d: the member holds %v, and the log has\n%s", delivery+1, w.held, log)
 				}
 				c.fail(w)
 				w.held = nil
@@ -105,20 +111,15 @@ func TestARecordThatIsDiscardedAtTheLimitIsReported(t *testing.T) {
 			w.fetch(10, false, 10*time.Second)
 			counted := leader.metrics.ShareDiscarded.Load()
 			if counted != 1 || strings.Count(log.String(), "topic=t partition=0 offset=1 limit=2 unlogged=0") != 1 {
-				t.Errorf("%d are counted, and the log has\n%s", counted, &log)
+				t.Errorf("%d are counted, and the log has\n%s", counted, log)
 			}
 		})
 	}
 }
 
 func TestWarningsAboutDiscardedRecordsAreLimited(t *testing.T) {
-	var log strings.Builder
-	j := newJobs(t, 1, map[string]any{"share.delivery.count.limit": 2})
+	j, log := newLoggedJobs(t)
 	leader, w := j.nodes[0], &worker{jobs: j, name: "a"}
-	leader.process.Kill()
-	leader.logger = slog.New(slog.NewTextHandler(&log, nil))
-	leader.returns()
-	j.sim.RunFor(5 * time.Second)
 	j.produce(j.partitions[0][0], make([]byte, 20)...)
 	began := leader.sys.Clock().Mono()
 	for range 200 {
@@ -128,6 +129,6 @@ func TestWarningsAboutDiscardedRecordsAreLimited(t *testing.T) {
 	seconds := int((leader.sys.Clock().Mono() - began) / time.Second)
 	lines := strings.Count(log.String(), "discarded a record")
 	if counted := leader.metrics.ShareDiscarded.Load(); counted != 20 || lines == 0 || lines > min(seconds+1, 19) {
-		t.Errorf("%d are counted in %d s, and the log has\n%s", counted, seconds, &log)
+		t.Errorf("%d are counted in %d s, and the log has\n%s", counted, seconds, log)
 	}
 }
