@@ -142,6 +142,7 @@ func plain(body []byte) json.RawMessage {
 }
 
 // await waits until a connector and its tasks are in these states, or until a sink is "at" an offset.
+// With "uses", it waits for the connector's active topics.
 func (w *interviewed) await(once string) {
 	w.t.Helper()
 	if once == "" {
@@ -150,11 +151,27 @@ func (w *interviewed) await(once string) {
 	name, want, _ := strings.Cut(once, " ")
 	var got string
 	for end := time.Now().Add(settleMax); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		if got = w.state(name, strings.HasPrefix(want, "at ")); got == want {
+		if strings.HasPrefix(want, "uses") {
+			got = w.activeTopics(name)
+		} else {
+			got = w.state(name, strings.HasPrefix(want, "at "))
+		}
+		if got == want {
 			return
 		}
 	}
 	w.t.Fatalf("%s is %q, not %q", name, got, want)
+}
+
+// activeTopics returns "uses", followed by the active topics of a connector.
+func (w *interviewed) activeTopics(name string) string {
+	w.t.Helper()
+	response := w.ask(question{ask: "GET /connectors/" + name + "/topics"})
+	var active map[string]struct{ Topics []string }
+	if err := json.Unmarshal(response.Answer, &active); err != nil {
+		w.t.Fatalf("%d %s", response.Status, response.Answer)
+	}
+	return strings.Join(append([]string{"uses"}, active[name].Topics...), " ")
 }
 
 func (w *interviewed) state(name string, offset bool) string {
