@@ -114,11 +114,10 @@ func (w *source) makeLanes(ctx context.Context, records []connect.Record) (lanes
 			continue
 		}
 		s.bytes += batches.Size(out)
-		if first, err := w.topics.ensure(ctx, out.Topic); err != nil {
+		if err := w.topics.ensure(ctx, out.Topic); err != nil {
 			return nil, err
-		} else if first {
-			w.Used(out.Topic)
 		}
+		w.active.report(&w.Spec, out.Topic)
 	}
 	return lanes, nil
 }

@@ -31,6 +31,7 @@ type sink struct {
 	client *kgo.Client
 	dead   *deadLetters // nil: there is no queue
 	gaps   batches.GapDetector
+	active activeTopics
 	most   int // records at a time
 
 	tracker connect.Tracker // to, if it is one
@@ -38,7 +39,6 @@ type sink struct {
 	moves chan *move
 	ended chan struct{} // closed when nobody takes moves any more
 	has   map[connect.Partition]*part
-	used  map[string]bool
 	batch []connect.Record // what is being put
 	dirty bool             // something was put since the last commit
 	rests bool             // the task is paused
@@ -58,7 +58,10 @@ type part struct {
 
 // runSink puts records until ctx ends or something fails. Source: WorkerSinkTask.
 func runSink(ctx context.Context, s Spec) error {
-	w := &sink{Spec: s, moves: make(chan *move), ended: make(chan struct{}), has: map[connect.Partition]*part{}, used: map[string]bool{}, opened: map[connect.Partition]int64{}}
+	w := &sink{
+		Spec: s, moves: make(chan *move), ended: make(chan struct{}),
+		has: map[connect.Partition]*part{}, opened: map[connect.Partition]int64{},
+	}
 	options, err := w.prepare()
 	if w.dead != nil {
 		defer w.dead.client.Close()
@@ -294,14 +297,12 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 	had := maps.Clone(w.has) // a partition may go and come back meanwhile
 	w.batch = make([]connect.Record, 0, len(records))
 	bytes := int64(0)
+	w.active.refresh(&w.Spec)
 	for _, raw := range records {
 		if raw.Attrs.IsControl() {
 			continue
 		}
-		if !w.used[raw.Topic] {
-			w.used[raw.Topic] = true
-			w.Used(raw.Topic)
-		}
+		w.active.report(&w.Spec, raw.Topic)
 		r, f := w.chain.read(late, raw)
 		keep := f == nil
 		if keep {

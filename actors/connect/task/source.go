@@ -33,6 +33,7 @@ type source struct {
 	from    connect.Source
 	client  *kgo.Client
 	topics  topics
+	active  activeTopics
 	batches *batches.Gate
 	limits  map[string]int64 // caches batchLimit
 	window  *window
@@ -234,6 +235,7 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 		}
 		w.begun = true
 	}
+	w.active.refresh(&w.Spec)
 	if w.isolates() {
 		return w.sendIsolated(ctx, records)
 	}
@@ -259,11 +261,10 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 			w.window.settle(s, nil)
 			continue
 		}
-		if first, err := w.topics.ensure(ctx, out.Topic); err != nil {
+		if err := w.topics.ensure(ctx, out.Topic); err != nil {
 			return err
-		} else if first {
-			w.Used(out.Topic)
 		}
+		w.active.report(&w.Spec, out.Topic)
 		if w.inRounds() {
 			w.round.add(attempt{sent: s, record: out})
 			signal(w.window.settled)

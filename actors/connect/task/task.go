@@ -48,6 +48,9 @@ type Spec struct {
 	Copies func(ctx context.Context, topics []string) (map[string]connect.Copy, error)
 	// ActiveTopics, unless nil, returns the topics that the connector has used, also with earlier settings.
 	ActiveTopics func() ([]string, error)
+	// TopicResets, unless nil, returns a number that changes when active topics are reset. Used then hears of each
+	// topic again, at its next record.
+	TopicResets func() uint64
 }
 
 // Pause says whether a task should pause. The zero value is ready, and says no.

@@ -76,19 +76,20 @@ func (g *topicGroup) has(topic string) bool {
 	return slices.ContainsFunc(g.include, matches) && !slices.ContainsFunc(g.exclude, matches)
 }
 
-// ensure makes a topic if it is the first time that somebody writes to it. used is true then.
-func (t *topics) ensure(ctx context.Context, topic string) (first bool, err error) {
+// ensure makes a topic if it is the first time that somebody writes to it.
+func (t *topics) ensure(ctx context.Context, topic string) error {
 	if t.seen[topic] {
-		return false, nil
+		return nil
 	}
 	i := slices.IndexFunc(t.groups, func(g topicGroup) bool { return g.has(topic) })
 	if i >= 0 {
 		g := t.groups[i]
 		_, err := kadm.NewClient(t.client).CreateTopic(ctx, g.partitions, g.replicas, g.configs, topic)
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) && !errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return false, fmt.Errorf("creating topic %s with the settings of group %s in topic.creation.groups: %w", topic, g.name, err)
+			return fmt.Errorf("creating topic %s with the settings of group %s in topic.creation.groups: %w",
+				topic, g.name, err)
 		}
 	}
 	t.seen[topic] = true
-	return true, nil
+	return nil
 }

@@ -39,6 +39,7 @@ type entry struct {
 	statuses    map[int]Activity
 	generations map[int]int32 // of the group, in which statuses were said
 	topics      map[string]bool
+	topicResets uint64 // how many topics have been removed from topics
 }
 
 func (l *ledger) entry(name string) *entry {
@@ -218,6 +219,7 @@ func (l *ledger) tell(key string, value []byte) error {
 			err = errors.New("missing connector name")
 		} else if l.entry(name).topics[topic] = true; value == nil {
 			delete(l.entry(name).topics, topic)
+			l.entry(name).topicResets++
 		}
 	} else if name, ok := strings.CutPrefix(key, connectorStatusKey); ok {
 		l.entry(name).status, _, err = activity(value)

@@ -56,6 +56,7 @@ func (w *Worker) begin(l lease) {
 		s.Mine = func(ctx context.Context) error { return w.mine(ctx, l) }
 		s.Copies = (&copyFinder{worker: w}).find
 		s.ActiveTopics = func() ([]string, error) { return w.Topics(s.Connector) }
+		s.TopicResets = func() uint64 { return w.topicResets(s.Connector) }
 		s.Turned = func(paused bool) {
 			u.failed.Store(false)
 			state := StateRunning
@@ -198,9 +199,21 @@ func (w *Worker) say(key string, a Activity) {
 
 // used remembers that a connector has a topic. Source: KIP-558.
 func (w *Worker) used(by TaskID, topic string) {
-	if !look(w.notes, func(known *ledger) bool {
-		return known.connectors[by.Connector] != nil && known.connectors[by.Connector].topics[topic]
-	}) {
+	missing := look(w.notes, func(known *ledger) bool {
+		e := known.find(by.Connector) // nil while the tasks of a deleted connector stop
+		return e != nil && !e.topics[topic]
+	})
+	if missing {
 		w.notes.tell(topicRecord(topicUse{topic, by.Connector, by.Task, time.Now().UnixMilli()}))
 	}
+}
+
+// topicResets implements task.Spec.TopicResets.
+func (w *Worker) topicResets(connector string) uint64 {
+	return look(w.notes, func(known *ledger) uint64 {
+		if e := known.find(connector); e != nil {
+			return e.topicResets
+		}
+		return 0
+	})
 }
