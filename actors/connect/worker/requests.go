@@ -128,7 +128,17 @@ func (w *Worker) Create(ctx context.Context, name string, config connect.Config,
 	if err != nil {
 		return Info{}, err
 	}
-	return w.Info(name)
+	return w.createdInfo(name)
+}
+
+// createdInfo describes a connector as it was created: without tasks, as in Kafka Connect, even if it has some by now.
+func (w *Worker) createdInfo(name string) (Info, error) {
+	info, err := w.Info(name)
+	if err != nil {
+		return Info{}, err
+	}
+	info.Tasks = []TaskID{}
+	return info, nil
 }
 
 // Configure implements Herder.
@@ -142,7 +152,11 @@ func (w *Worker) Configure(ctx context.Context, name string, config connect.Conf
 	if err != nil {
 		return Info{}, false, err
 	}
-	info, err = w.Info(name)
+	if created {
+		info, err = w.createdInfo(name)
+	} else {
+		info, err = w.Info(name)
+	}
 	return info, created, err
 }
 
