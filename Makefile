@@ -20,7 +20,7 @@ export RAPID_SEED  ?= 1
 
 # Tools and earlier releases are built once, into CACHE.
 CACHE    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/troupe-suites
-GOLANGCI := $(CACHE)/tools/v2.12.2/bin/golangci-lint
+GOLANGCI := $(CACHE)/tools/v2.16.0/bin/golangci-lint
 APISRC   := simulations/internal/releases/testdata/apidiff
 APIDIFF  := $(CACHE)/tools/apidiff-$(firstword $(shell cat $(APISRC)/* | cksum))/apidiff
 RELEASES := $(foreach commit,48bb784 97e47132 3284c55b 5ccac8cc,$(CACHE)/releases/$(commit)/troupe)
@@ -59,7 +59,7 @@ RACEFLAGS := -race -tags invariants
 ARCHES  ?= amd64 arm64
 MAC_ARCHES ?= $(filter amd64 arm64,$(ARCHES))
 BUILT   := $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
-NFPM    ?= $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+NFPM    ?= $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
 
 # simulator seeds of `make sim` and of `make test-full`
 SEEDS     ?= 2000
@@ -197,7 +197,7 @@ lint: $(GOLANGCI)  ## go vet on all files; golangci-lint, Ruff, Biome and tsc on
 WEBNODE = .ci/install-console && cd transport/console/web && \
 	PATH="$${TROUPE_SERVERS:-/var/tmp/troupe-servers}/clients/node/bin:$$PATH" node
 .PHONY: console console-test console-bench
-console:  ## rebuild the web console's committed bundle; needs Node.js 20
+console:  ## rebuild the web console's committed bundle; needs Node.js 26
 	$(WEBNODE) build.mjs
 
 console-test: bin/troupe  ## the console's browser tests (AREA=topics); e2e/run.mjs lists the options
@@ -328,7 +328,7 @@ monitoring:  ## the alerts and dashboards of docs/monitoring, evaluated by promt
 	$(TESTRUN) -full -- $(TESTFLAGS) ./simulations/compat/monitoring
 
 vulnerabilities: bin/troupe  ## what is known against the libraries and the Go in bin/troupe (VULNDB=url)
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db $(VULNDB) -mode binary bin/troupe
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -db $(VULNDB) -mode binary bin/troupe
 
 sbom: bin/troupe  ## bin/troupe.cdx.json: the modules in bin/troupe, as CycloneDX; the same bytes from the same binary
 	$(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 bin -json -noserial -notimestamp -std -version v$(VERSION) -output bin/troupe.cdx.json bin/troupe

@@ -82,7 +82,8 @@ func lz4ed(dst, src []byte, level int) ([]byte, error) {
 func zstded(dst, src []byte, level int) []byte {
 	speed := zstd.SpeedDefault
 	if level != 0 {
-		speed = zstd.EncoderLevelFromZstd(level)
+		// The library's next level takes 100 MB for each encoder, and up to 40 times as long.
+		speed = min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	}
 	e, _ := zstdWriters[speed].Get().(*zstd.Encoder)
 	if e == nil {

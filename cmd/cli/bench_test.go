@@ -24,9 +24,9 @@ func TestBenchesMeasureAndTidyUp(t *testing.T) {
 
 func benches(t *testing.T, addr string) {
 	for line, records := range map[string]int64{
-		"bench produce -n 500 --warmup 0s": 500,
-		"bench produce -n 100":             100,
-		"bench e2e -n 100":                 100,
+		"bench produce -n 500 --warmup 0s":                                500,
+		"bench produce -n 100":                                            100,
+		"bench e2e -n 100":                                                100,
 		"bench produce t -n 300 --warmup 0s --size 10 --acks leader":      300,
 		"bench e2e -n 200 --rate 1000 --warmup 0s -z zstd":                200,
 		"bench e2e t --duration 300ms --rate 500 --warmup 100ms --acks 1": 150,

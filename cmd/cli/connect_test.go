@@ -84,7 +84,7 @@ func TestConnectorsAreTalkedAbout(t *testing.T) {
 		"GET /connectors?expand=info&expand=status": `{"a":{"info":` + anInfo + `,"status":` + aStatus + `}}`,
 		"GET /connectors/a":                         anInfo, "GET /connectors/a/status": aStatus,
 		"PUT /connector-plugins/Pipe/config/validate": noErrors,
-		"POST /connectors":                            `!201` + anInfo, "PUT /connectors/a/config": anInfo,
+		"POST /connectors": `!201` + anInfo, "PUT /connectors/a/config": anInfo,
 		"PUT /connectors/a/resume": `!202`, "DELETE /connectors/a": `!204`, "POST /connectors/a/restart?includeTasks=true&onlyFailed=false": `!202` + aStatus,
 		"PATCH /connectors/a/offsets": `!400{"error_code":400,"message":"Connectors must be in the STOPPED state before …"}`,
 		"GET /connector-plugins":      `[{"class":"io.PipeConnector","type":"source"}]`,

@@ -2,7 +2,9 @@ package ssl
 
 import (
 	"bytes"
+	"crypto/sha1"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
@@ -74,14 +76,28 @@ func (s store) loadJKS(content []byte) (keystore.KeyStore, error) {
 	if err != nil {
 		return entries, err
 	}
-	switch err := entries.Load(bytes.NewReader(content), password); {
-	case err != nil && !isWrongDigest(err):
-		return entries, s.unreadableJKS(err)
-	case err != nil && len(password) > 0:
+	reader := bytes.NewReader(content)
+	err = entries.Load(reader, password)
+	if isWrongDigest(err) && len(password) == 0 {
+		digestAt := len(content) - reader.Len() - sha1.Size
+		err = entries.Load(bytes.NewReader(withEmptyPasswordDigest(content[:digestAt])), password)
+	}
+	switch {
+	case isWrongDigest(err):
 		return entries, s.invalid(s.name("password"), "wrong password for "+s.location()+", or the file is corrupt",
 			"keytool -list -keystore "+s.location()+" checks the password")
+	case err != nil:
+		return entries, s.unreadableJKS(err)
 	}
 	return entries, nil
+}
+
+// withEmptyPasswordDigest completes a store's entries with the digest of an empty password, since the library cannot
+// skip its check.
+func withEmptyPasswordDigest(entries []byte) []byte {
+	const salt = "Mighty Aphrodite" // part of the format
+	digest := sha1.Sum(slices.Concat([]byte(salt), entries))
+	return slices.Concat(entries, digest[:])
 }
 
 // jksPassword encodes a password for the library, which widens each byte to one UTF-16 code unit.

@@ -30,9 +30,10 @@ var options = map[string]func(value string) (kgo.Opt, error){
 	"delivery.timeout.ms":    millis(func(d time.Duration) kgo.Opt { return kgo.RecordDeliveryTimeout(d) }),
 	"transaction.timeout.ms": millis(func(d time.Duration) kgo.Opt { return kgo.TransactionTimeout(d) }),
 
-	"fetch.min.bytes":           number(func(n int32) kgo.Opt { return kgo.FetchMinBytes(n) }),
-	"fetch.max.bytes":           number(func(n int32) kgo.Opt { return kgo.FetchMaxBytes(n) }),
-	"max.partition.fetch.bytes": number(func(n int32) kgo.Opt { return kgo.FetchMaxPartitionBytes(n) }),
+	// franz-go refuses a maximum of 0. As with 1, each response then has one batch.
+	"fetch.min.bytes":           number(func(n int32) kgo.Opt { return kgo.FetchMinBytes(max(n, 0)) }),
+	"fetch.max.bytes":           number(func(n int32) kgo.Opt { return kgo.FetchMaxBytes(max(n, 1)) }),
+	"max.partition.fetch.bytes": number(func(n int32) kgo.Opt { return kgo.FetchMaxPartitionBytes(max(n, 1)) }),
 	"fetch.max.wait.ms":         millis(func(d time.Duration) kgo.Opt { return kgo.FetchMaxWait(d) }),
 	"auto.offset.reset":         reset,
 	"isolation.level":           isolation,

@@ -17,7 +17,7 @@ func TestTheLogEscapesWhatOthersWrote(t *testing.T) {
 		log := slog.New(Terminal{Err: &out, ErrTTY: tty}.Handler())
 		log.Info("login failed", slog.String("user", name), slog.Any("by", protocol.Requester{Principal: "User:" + name, Client: name}))
 		got := out.String()
-		if strings.Count(got, "\n") != 1 || strings.ContainsAny(got, "\x1b\x9b") {
+		if strings.Count(got, "\n") != 1 || strings.Contains(got, "\x1b") || strings.Contains(got, "\x9b") {
 			t.Errorf("terminal %v: %q", tty, got)
 		}
 	}

@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
@@ -107,7 +109,20 @@ func TestACorruptObjectIsRepairedForItsReader(t *testing.T) {
 	w.awaitPoint()
 	path := w.firstChunk(w.bucket)
 	w.must(os.WriteFile(path, make([]byte, len(w.objects()[path])), 0o600))
-	w.expect(100, 200) // franz-go retries
+	reader := w.dial(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	for next := int64(100); next < 200; {
+		fetches := reader.PollFetches(w.ctx)
+		if err := fetches.Err(); !errors.Is(err, kerr.CorruptMessage) { // expected until the repair
+			w.must(err)
+		}
+		for _, r := range fetches.Records() {
+			if r.Offset != next {
+				t.Fatalf("read offset %d, want %d", r.Offset, next)
+			}
+			next++
+		}
+	}
+	w.expect(100, 200)
 	w.awaitRepair()
 }
 
