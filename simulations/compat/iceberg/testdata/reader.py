@@ -120,6 +120,7 @@ def start_spark(warehouse):
         "spark.sql.catalog.lake.cache-enabled": "false",
     }
     command = ["java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8"]
+    command.append("--sun-misc-unsafe-memory-access=allow")  # or Netty gives Arrow buffers of another class
     for package in "java.lang.invoke", "java.nio", "java.util", "sun.nio.ch", "sun.util.calendar":
         command.append(f"--add-opens=java.base/{package}=ALL-UNNAMED")
     command += [f"-D{name}={value}" for name, value in settings.items()]
