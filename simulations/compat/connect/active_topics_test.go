@@ -31,7 +31,7 @@ func TestActiveTopicsReturnAfterAReset(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer input.Close()
+			defer func() { _ = input.Close() }()
 
 			put("source/config", `{"connector.class":"file-source","topic":"rows","file":"DIR/in.txt"}`)
 			w.await("source uses rows")
