@@ -2,11 +2,11 @@ package schemaregistry
 
 import (
 	"crypto/md5"
+	"encoding/json/v2"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"github.com/google/uuid"
 )
 

@@ -2,11 +2,10 @@ package schemaregistry
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"net/http"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/schemaregistry/state"

@@ -1,10 +1,9 @@
 package convert
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )

@@ -1,11 +1,10 @@
 package transform
 
 import (
+	"encoding/json/jsontext"
 	"io"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )

@@ -1,12 +1,11 @@
 package state
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"iter"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/transport/schemaregistry/store"

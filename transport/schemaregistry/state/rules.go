@@ -2,10 +2,9 @@ package state
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Serializers execute rule sets. The registry stores them as they were sent, and knows only how to merge them.

@@ -3,13 +3,12 @@ package state
 import (
 	"crypto/md5"
 	"encoding/binary"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"maps"
 	"slices"
 	"strings"
 	"unicode/utf16"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/troupe-broker/troupe/actors/schema"
 )

@@ -2,13 +2,13 @@ package jsonschema
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"net/url"
 	"path"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	library "github.com/santhosh-tekuri/jsonschema/v6"
 )
 
