@@ -195,7 +195,7 @@ func (c *core) settle(ctx *actors.Context, m *settled) {
 	}
 	f := c.handed[i]
 	if m.code == protocol.None {
-		c.replay(f, m)
+		c.replay(ctx, f, m)
 	} else if f.code == protocol.None {
 		f.code = m.code
 	}
@@ -229,15 +229,18 @@ func (c *core) settle(ctx *actors.Context, m *settled) {
 }
 
 // replay applies records that are committed.
-func (c *core) replay(f *handed, m *settled) {
+func (c *core) replay(ctx *actors.Context, f *handed, m *settled) {
 	producer := protocol.NoProducerID
 	if commit, ok := f.beside.(*protocol.CommitOffsets); ok {
 		producer = commit.ProducerID
 	}
+	now := ctx.Now()
 	for i, r := range f.records[:m.count] {
-		if err := c.owner.Replay(r.WholeKey(), r.Value, producer, m.offset+int64(i)); err != nil {
+		key := r.WholeKey()
+		if err := c.owner.Replay(key, r.Value, producer, m.offset+int64(i)); err != nil {
 			panic(err) // our own record: what it says is in the log and not in the state
 		}
+		c.owner.Written(key, now)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -28,6 +29,8 @@ const (
 type coordinator interface {
 	// Replay applies one record; producer is NoProducerID outside of transactions. Neither key nor value is kept.
 	Replay(key, value []byte, producer protocol.ProducerID, offset int64) error
+	// Written notes the time of a record that was replayed.
+	Written(key []byte, at time.Time)
 	// EndTxn applies the marker of a transaction.
 	EndTxn(producer protocol.ProducerID, commit bool)
 	// Gone reports that there is nothing of it in the log.
@@ -275,6 +278,7 @@ func (l *loader) record(r *record.Record, producer protocol.ProducerID, epoch pr
 		l.fault(r.Offset, err)
 		return
 	}
+	state.Written(r.Key, time.UnixMilli(r.Timestamp))
 	if l.kind == transactions && state.Gone() { // the log may have millions of evicted IDs
 		delete(l.states, id)
 		return

@@ -35,6 +35,9 @@ func (t transactionState) Replay(key, value []byte, _ protocol.ProducerID, _ int
 	return t.Transaction.Replay(key, value)
 }
 
+// Written implements coordinator. A transaction's records have their own time.
+func (transactionState) Written([]byte, time.Time) {}
+
 // EndTxn implements coordinator.
 func (t transactionState) EndTxn(protocol.ProducerID, bool) {}
 

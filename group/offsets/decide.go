@@ -230,6 +230,9 @@ type Expiry struct {
 	Retention time.Duration // offsets.retention.minutes
 	// EmptySince: a classic group with a protocol type that is empty counts from when it became so. Zero: from each commit.
 	EmptySince time.Time
+	// LastUsed is when an empty consumer or streams group last had members; zero for any other group. Retention counts
+	// from then or from a later commit. Kafka counts from the commit, even if the group has only just become empty.
+	LastUsed time.Time
 	// Subscribed topics do not expire; nil if there are none.
 	Subscribed func(topic string) bool
 }
@@ -269,6 +272,9 @@ func (x *Expiry) expired(e *entry, wall int64) bool {
 	since := e.committed
 	if !x.EmptySince.IsZero() && !mutation.Is(mutation.ExpireByCommit) {
 		since = x.EmptySince.UnixMilli()
+	}
+	if !x.LastUsed.IsZero() {
+		since = max(since, x.LastUsed.UnixMilli())
 	}
 	return wall-since >= x.Retention.Milliseconds()
 }

@@ -36,6 +36,8 @@ type Group struct {
 	tasks    *tasks.Group
 	offsets  *offsets.State
 
+	membersWritten time.Time // of the latest record that is not about an offset
+
 	writing *writing // nil if nothing is under way but commits
 	commits int      // under way
 }

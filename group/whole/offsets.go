@@ -134,6 +134,9 @@ func (g *Group) Sweep(now step.Now, out *step.Out) {
 		return
 	}
 	expiry := offsets.Expiry{Retention: g.settings.OffsetsRetention(), EmptySince: since, Subscribed: subscribed}
+	if (g.consumer != nil || g.tasks != nil) && g.empty() {
+		expiry.LastUsed = g.membersWritten
+	}
 	if all := g.offsets.Expire(now, expiry, out); all && g.logged() && !g.joined() {
 		out.Records = append(out.Records, g.members().Tombstone()...)
 	}

@@ -3,6 +3,7 @@ package whole
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/classic"
@@ -73,6 +74,14 @@ func (g *Group) Replay(key, value []byte, producer protocol.ProducerID, offset i
 		return g.replayTasks(key, value)
 	default:
 		return g.replayConsumer(key, value)
+	}
+}
+
+// Written notes the time of a record that was replayed. Removing a member writes a new group epoch, which compaction
+// keeps, so the log shows when an empty group lost its last member.
+func (g *Group) Written(key []byte, at time.Time) {
+	if versionOf(key) > keyOffsetMax && at.After(g.membersWritten) {
+		g.membersWritten = at
 	}
 }
 
