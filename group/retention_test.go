@@ -19,7 +19,8 @@ func TestOffsetsAreRetainedFromWhenTheLastMemberLeft(t *testing.T) {
 				Member: protocol.Member{GroupID: "g", MemberID: "m"}, MemberEpoch: epoch, RebalanceTimeout: time.Minute,
 			}
 			if epoch == 0 {
-				m.Topology = &protocol.Topology{Subtopologies: []protocol.Subtopology{{ID: "0", Sources: []string{"t"}}}}
+				reading := protocol.Subtopology{ID: "0", Sources: []string{"t"}}
+				m.Topology = &protocol.Topology{Subtopologies: []protocol.Subtopology{reading}}
 			}
 			response := ask[*protocol.StreamsHeartbeat](w, w.coordinator("g"), m)
 			return response.MemberEpoch, response.Code
