@@ -59,8 +59,8 @@ func (g *Group) CheckDelete() protocol.Code {
 	return protocol.None
 }
 
-// Expiry says which offsets of the group expire: those of topics that are not subscribed (nil: of all topics), counted from since, or
-// from their commit if since is zero. ok is false if none do. Source: ClassicGroup.offsetExpirationCondition.
+// Expiry says which offsets of the group expire: those of topics that are not subscribed (nil: of all topics). since is
+// when the group became empty, or zero. ok is false if none expire. Source: ClassicGroup.offsetExpirationCondition.
 func (g *Group) Expiry() (since time.Time, subscribed func(topic string) bool, ok bool) {
 	switch {
 	case g.protocolType == "":

@@ -89,7 +89,7 @@ func (g *Group) CheckDelete() protocol.Code {
 // Source: ConsumerGroup.validateOffsetDelete.
 func (g *Group) CheckDeleteOffsets() protocol.Code { return protocol.None }
 
-// Expiry says which offsets of the group expire: those of topics that are not subscribed, counted from their commit (since is zero).
+// Expiry says which offsets of the group expire: those of topics that are not subscribed. since is always zero.
 // Source: ModernGroup.offsetExpirationCondition.
 func (g *Group) Expiry() (since time.Time, subscribed func(topic string) bool, ok bool) {
 	return time.Time{}, g.Subscribed, true

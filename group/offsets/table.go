@@ -37,6 +37,8 @@ type parts struct {
 	entries []entry
 	index   map[int32]int32 // place in entries, by partition; nil up to scanMax
 	last    *rest           // of the newest entry, for the next one like it; never nil
+
+	unsubscribed int64 // milliseconds; 0 until Expire finds the topic without a subscriber
 }
 
 // place is where the partition is in entries, -1 if it is not.

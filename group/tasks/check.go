@@ -120,7 +120,7 @@ func (g *Group) Subscribed(topic string) bool {
 	return false
 }
 
-// Expiry says which offsets of the group expire: those of topics that are not subscribed, counted from their commit (since is zero).
+// Expiry says which offsets of the group expire: those of topics that are not subscribed. since is always zero.
 func (g *Group) Expiry() (since time.Time, subscribed func(topic string) bool, ok bool) {
 	return time.Time{}, g.Subscribed, true
 }

@@ -191,6 +191,7 @@ func (g *Group) Loaded(now step.Now, out *step.Out) {
 func (g *Group) Appended(now step.Now, out *step.Out) {
 	w := g.writing
 	g.writing = nil
+	g.retainSubscribed()
 	switch {
 	case w.members:
 		g.members().Appended(now, out)

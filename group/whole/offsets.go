@@ -133,12 +133,23 @@ func (g *Group) Sweep(now step.Now, out *step.Out) {
 	if !ok || g.commits > 0 {
 		return
 	}
-	expiry := offsets.Expiry{Retention: g.settings.OffsetsRetention(), EmptySince: since, Subscribed: subscribed}
-	if (g.consumer != nil || g.tasks != nil) && g.empty() {
-		expiry.LastUsed = g.membersWritten
+	expiry := offsets.Expiry{
+		Retention: g.settings.OffsetsRetention(), EmptySince: since, MembersChanged: g.membersWritten,
+		Subscribed: subscribed,
 	}
 	if all := g.offsets.Expire(now, expiry, out); all && g.logged() && !g.joined() {
 		out.Records = append(out.Records, g.members().Tombstone()...)
 	}
 	g.removed(out)
+}
+
+// retainSubscribed resets the retention of the offsets that the current members use.
+func (g *Group) retainSubscribed() {
+	_, subscribed, expires := g.asMembers().Expiry()
+	switch {
+	case !expires:
+		g.offsets.Resubscribed(func(string) bool { return true })
+	case subscribed != nil:
+		g.offsets.Resubscribed(subscribed)
+	}
 }

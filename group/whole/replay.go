@@ -77,8 +77,8 @@ func (g *Group) Replay(key, value []byte, producer protocol.ProducerID, offset i
 	}
 }
 
-// Written notes the time of a record that was replayed. Removing a member writes a new group epoch, which compaction
-// keeps, so the log shows when an empty group lost its last member.
+// Written notes the time of a record that was replayed. Whatever ends a subscription also writes the group's epoch or
+// generation, which compaction keeps. So no subscription has ended after the latest of these times.
 func (g *Group) Written(key []byte, at time.Time) {
 	if versionOf(key) > keyOffsetMax && at.After(g.membersWritten) {
 		g.membersWritten = at

@@ -22,29 +22,17 @@ func (l *Life) keeps(topic protocol.TopicID) bool {
 	return l.Topics == nil || slices.Contains(l.Topics, topic)
 }
 
-// mayHaveExpired reports whether the offset of a commit may be gone when op looks, since offsets.retention.minutes are over (KIP-211): in a
-// group that never had members, and in one of KIP-848, that long after the commit if nobody subscribes to the topic; in a classic group
-// that long after the last member went, or after the commit of a topic to which no member subscribes (E4, KAFKA-13636).
+// mayHaveExpired reports whether the offset of a commit may be gone when op looks: since the commit, its topic has had
+// no subscriber for the whole of offsets.retention.minutes (KIP-211; E4, KAFKA-13636).
 //
-// Why it suffices: a Life is never longer than the membership that the broker knows, so a time without one covers every time in which
-// the broker may have seen no subscriber; and a commit is not older than its request.
+// Why it suffices: a Life is never longer than the membership that the broker knows, so a time without one covers every
+// time in which the broker may have seen no subscriber; and a commit is not older than its request.
 func (x *Index) mayHaveExpired(key protocol.TopicPartition, z *zone, op *GroupOp) bool {
-	retention := x.H.Retention
-	if retention == 0 || op.To-z.write.From < retention {
+	if x.H.Retention == 0 {
 		return false
 	}
-	free := z.write.From + retention // from here on it may go, whenever there is no subscriber
-	classic := x.livesOf(op.Group, func(l *Life) bool { return l.Classic })
-	if len(classic) > 0 {
-		return longestGap(x.livesOf(op.Group, func(*Life) bool { return true }), z.write.From, op.To) >= retention ||
-			longestGap(x.livesOf(op.Group, func(l *Life) bool { return l.keeps(key.Topic) }), free, op.To) > 0 && x.livesSince(op.Group, free, key.Topic)
-	}
-	return longestGap(x.livesOf(op.Group, func(l *Life) bool { return l.keeps(key.Topic) }), free, op.To) > 0
-}
-
-// livesSince reports whether a member that does not subscribe to the topic lived later than a time.
-func (x *Index) livesSince(group string, at int64, topic protocol.TopicID) bool {
-	return slices.ContainsFunc(x.H.Lives, func(l Life) bool { return l.Group == group && l.To > at && !l.keeps(topic) })
+	subscribers := x.livesOf(op.Group, func(l *Life) bool { return l.keeps(key.Topic) })
+	return longestGap(subscribers, z.write.From, op.To) >= x.H.Retention
 }
 
 func (x *Index) livesOf(group string, which func(*Life) bool) (out []Life) {
