@@ -28,7 +28,7 @@ var options = map[string]func(value string) (kgo.Opt, error){
 	"linger.ms":              millis(func(d time.Duration) kgo.Opt { return kgo.ProducerLinger(d) }),
 	"max.request.size":       number(func(n int32) kgo.Opt { return kgo.ProducerBatchMaxBytes(n) }),
 	"delivery.timeout.ms":    millis(func(d time.Duration) kgo.Opt { return kgo.RecordDeliveryTimeout(d) }),
-	"transaction.timeout.ms": millis(func(d time.Duration) kgo.Opt { return kgo.TransactionTimeout(d) }),
+	"transaction.timeout.ms": positiveMillis(func(d time.Duration) kgo.Opt { return kgo.TransactionTimeout(d) }),
 
 	// franz-go refuses a maximum of 0. As with 1, each response then has one batch.
 	"fetch.min.bytes":           number(func(n int32) kgo.Opt { return kgo.FetchMinBytes(max(n, 0)) }),
@@ -40,7 +40,7 @@ var options = map[string]func(value string) (kgo.Opt, error){
 	"group.id":                  func(v string) (kgo.Opt, error) { return kgo.ConsumerGroup(v), nil },
 	"group.instance.id":         func(v string) (kgo.Opt, error) { return kgo.InstanceID(v), nil },
 	"session.timeout.ms":        millis(func(d time.Duration) kgo.Opt { return kgo.SessionTimeout(d) }),
-	"heartbeat.interval.ms":     millis(func(d time.Duration) kgo.Opt { return kgo.HeartbeatInterval(d) }),
+	"heartbeat.interval.ms":     positiveMillis(func(d time.Duration) kgo.Opt { return kgo.HeartbeatInterval(d) }),
 	"max.poll.interval.ms":      millis(func(d time.Duration) kgo.Opt { return kgo.RebalanceTimeout(d) }),
 }
 
@@ -56,6 +56,11 @@ func millis(make func(time.Duration) kgo.Opt) func(string) (kgo.Opt, error) {
 		n, err := strconv.ParseInt(v, 10, 64)
 		return make(time.Duration(min(n, 1<<31)) * time.Millisecond), err
 	}
+}
+
+// positiveMillis raises a duration to 1 ms, because franz-go refuses a shorter one even where it does not use it.
+func positiveMillis(option func(time.Duration) kgo.Opt) func(string) (kgo.Opt, error) {
+	return millis(func(d time.Duration) kgo.Opt { return option(max(d, time.Millisecond)) })
 }
 
 // oneOf takes values that have an option of their own.

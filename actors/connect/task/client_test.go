@@ -22,3 +22,23 @@ func TestASinkReadsWithFetchSizesOfZero(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// A source without transactions does not use its transaction timeout, and earlier releases accepted any value.
+func TestASourceWritesWithATransactionTimeoutOfZero(t *testing.T) {
+	t.Parallel()
+	client := fake(t, "out")
+	from := &numbers{end: 10, atATime: 5, parts: 3, topic: "out"}
+	s := spec(t, client, "producer.override.transaction.timeout.ms", "0")
+	s.Plugin = connect.Plugin{Source: func() connect.Source { return from }}
+	runUntil(t, s, from.done)
+}
+
+func TestASinkReadsWithAHeartbeatIntervalOfZero(t *testing.T) {
+	t.Parallel()
+	client := fake(t, "in")
+	fill(t, client, "in", 0, 10)
+	to := newTable()
+	s := spec(t, client, "topics", "in", "consumer.override.heartbeat.interval.ms", "0")
+	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
+	runUntil(t, s, func() bool { return to.count() == 30 })
+}
