@@ -34,6 +34,7 @@ func (w *world) upgrade() {
 	c.troupe("cluster upgrade")
 	settings := maps.Clone(newerSettings)
 	maps.Copy(settings, tierNewTopics)
+	maps.Copy(settings, expireTransactionalIDs)
 	c.configure(settings)
 	c.roll(c.awaitHealth)
 	if !w.apps.running.actors {

@@ -48,7 +48,6 @@ func (c *cluster) commonSettings() map[string]string {
 		"offsets.retention.check.interval.ms":             "5000",
 		"transaction.state.log.num.partitions":            "6",
 		"transaction.state.log.segment.bytes":             "1048576",
-		"transactional.id.expiration.ms":                  fmt.Sprint(transactionalIDExpiry.Milliseconds()),
 		"producer.id.expiration.ms":                       "120000",
 		"leader.imbalance.check.interval.seconds":         "20",
 		"group.initial.rebalance.delay.ms":                "0",
@@ -64,11 +63,19 @@ func (c *cluster) commonSettings() map[string]string {
 	if !c.old {
 		maps.Copy(settings, newerSettings)
 	}
+	if !c.old || !c.w.beforeUpgrade() {
+		maps.Copy(settings, expireTransactionalIDs)
+	}
 	return settings
 }
 
 // newerSettings are those that the last release lacks.
 var newerSettings = map[string]string{"auto.demotion.recovery.ms": "2000", "log.tail.memory.bytes": "16777216"}
+
+// expireTransactionalIDs is left out before an upgrade, because the last release then fails to change a connector.
+var expireTransactionalIDs = map[string]string{
+	"transactional.id.expiration.ms": fmt.Sprint(transactionalIDExpiry.Milliseconds()),
+}
 
 // servingSettings are those of a cluster that the applications can use.
 func (c *cluster) servingSettings() map[string]string {
