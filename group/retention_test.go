@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // A group on a quiet topic commits nothing for longer than the retention, and is then empty during a deployment.
@@ -64,8 +65,10 @@ func TestOffsetsAreRetainedFromWhenTheLastMemberLeft(t *testing.T) {
 }
 
 // retentionWorld has an offset of topic t in group g. It is retained for 10 minutes, and checked every minute.
-func retentionWorld(t *testing.T) *world {
-	w := newWorld(t, set("offsets.retention.minutes", "10"), set("offsets.retention.check.interval.ms", "60000"))
+func retentionWorld(t *testing.T, settings ...protocol.ConfigEntry) *world {
+	settings = append(settings,
+		set("offsets.retention.minutes", "10"), set("offsets.retention.check.interval.ms", "60000"))
+	w := newWorld(t, settings...)
 	w.topic("t", 1)
 	w.topic("u", 1)
 	w.commit("g", at("t", 0, 7))
@@ -195,4 +198,48 @@ func TestOffsetsAreRetainedWhileAGroupChangesItsProtocol(t *testing.T) {
 	w.expect("g", "t", 0, 7)
 	w.sim.RunFor(3 * time.Minute)
 	w.expect("g", "t", 0, -1)
+}
+
+// Compaction removes the records of the last member, so the time at which it left must be in one that stays.
+func TestOffsetsAreRetainedAfterCompactionAndARestart(t *testing.T) {
+	w := retentionWorld(t, set("offsets.topic.num.partitions", "1"), set("log.roll.ms", "10000"),
+		set("log.cleaner.backoff.ms", "1000"), set("log.cleaner.delete.retention.ms", "1000"),
+		set("log.cleaner.min.cleanable.ratio", "0.01"))
+	s := consumerSubscriber(w)
+	s.subscribe("t")
+	s.stay(w, 12*time.Minute)
+	w.beat("g", "m", -1)
+	if w.tombstones("g") == 0 {
+		t.Fatal("the member has left no tombstones")
+	}
+	for offset := range int64(15) { // another group's commits roll the segments
+		w.sim.RunFor(20 * time.Second)
+		w.commit("other", at("t", 0, offset))
+	}
+	if left := w.tombstones("g"); left > 0 {
+		t.Fatalf("compaction has left %d tombstones", left)
+	}
+	w.kill()
+	w.sim.RunFor(4 * time.Minute)
+	w.expect("g", "t", 0, 7)
+	w.sim.RunFor(3 * time.Minute)
+	w.expect("g", "t", 0, -1)
+}
+
+// tombstones counts those in the partition of the offsets topic that has a group.
+func (w *world) tombstones(id string) (count int) {
+	w.t.Helper()
+	view := w.log(protocol.OffsetsTopic, id).View()
+	err := view.Log.EachBatch(view.LogStartOffset, view.LogEndOffset, make([]byte, 1<<16), func(b record.Batch) error {
+		return b.Each(nil, func(r record.Record) error {
+			if r.Value == nil {
+				count++
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return count
 }
