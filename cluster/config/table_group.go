@@ -163,7 +163,7 @@ var brokerGroupKeys = []Key{
 	{Name: "offsets.load.buffer.size", Type: Int, Default: "5242880", Valid: atLeast(1),
 		Doc: "Bytes read at once when committed offsets are loaded."},
 	{Name: "offsets.retention.minutes", Type: Int, Default: "10080", Valid: atLeast(1), Enforced: true,
-		Doc: "Minutes that committed offsets are retained after the group becomes empty or unsubscribes."},
+		Doc: "Minutes that an offset is retained after its commit, or after the group last subscribed to its topic."},
 	{Name: "offsets.retention.check.interval.ms", Type: Long, Default: "600000", Valid: atLeast(1), Enforced: true,
 		Doc: "Milliseconds between checks for expired offsets."},
 	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Valid: atLeast(1), Enforced: true,
