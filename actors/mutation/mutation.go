@@ -168,6 +168,7 @@ const (
 	HandoverAtOnce
 	HandoverUndrained
 	SealIgnoresAcks
+	OutOfOrderBehindRetry
 	count
 )
 
@@ -333,6 +334,7 @@ var Table = []Entry{
 	{HandoverAtOnce, "handover-at-once", "a planned leader change does not wait for the leader's confirmation"},
 	{HandoverUndrained, "handover-undrained", "a leader confirms its handover before the successor has its log"},
 	{SealIgnoresAcks, "seal-ignores-acks", "a former leader takes records of acks=1 for unacknowledged"},
+	{OutOfOrderBehindRetry, "out-of-order-behind-retry", "a batch behind one that must be retried is out of order"},
 }
 
 // Streamed reports whether the bug is one of the tasks of streams applications, of what runs them, or of their groups.

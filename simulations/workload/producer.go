@@ -421,9 +421,15 @@ func (p *Producer) refused(x pair, code protocol.Code) {
 	p.finish(x, check.Fail, code)
 }
 
-// outOfOrder is right for a batch behind one that failed, and wrong for the first.
+// outOfOrder is wrong for the first batch. Behind one that may be in the log it is wrong too, because librdkafka would
+// send that one again in a new epoch.
 func (p *Producer) outOfOrder(x pair, code protocol.Code) {
-	if len(x.l.batches) > 0 && x.l.batches[0] != x.b || x.l.draining {
+	earlier := x.l.batches[:slices.Index(x.l.batches, x.b)]
+	if slices.ContainsFunc(earlier, func(b *sending) bool { return b.unsure }) && p.mustKeepSequence(x) {
+		p.stage.violate("%s: %s for %v at sequence %d, behind a batch that may be in the log",
+			p.name, code.Name(), x.l.key, x.b.sequence)
+	}
+	if len(earlier) > 0 || x.l.draining {
 		x.l.draining = true
 		return
 	}
@@ -446,11 +452,16 @@ func (p *Producer) duplicate(x pair, code protocol.Code) {
 
 // fenced is an answer that ends the producer. With all its acknowledged batches in place the broker has no reason to give it.
 func (p *Producer) fenced(x pair, code protocol.Code) {
-	astray := x.b.op.ByName && x.l.topic.again // batches meant for the incarnation before have their sequences here
-	if !x.l.topic.gone && !astray && !p.stage.Excused(x.l.topic) {
+	if p.mustKeepSequence(x) {
 		p.stage.violate("%s: %s for %v at sequence %d, the first undecided batch", p.name, code.Name(), x.l.key, x.b.sequence)
 	}
 	p.retireAfter(x, code)
+}
+
+// mustKeepSequence reports whether the partition must have every batch that it has acknowledged to the producer.
+func (p *Producer) mustKeepSequence(x pair) bool {
+	astray := x.b.op.ByName && x.l.topic.again // batches meant for the incarnation before have their sequences here
+	return !x.l.topic.gone && !astray && !p.stage.Excused(x.l.topic)
 }
 
 // topicGone is the end of a lane whose topic somebody deleted; for any other the broker may not be ready yet.

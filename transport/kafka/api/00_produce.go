@@ -26,6 +26,7 @@ import (
 //   - A busy partition slows its clients down and rejects nothing: a retry could reorder the batches. Only one that
 //     has stalled rejects them: see Call.AwaitPartitions.
 //   - Of an idempotent producer that the partition does not know, nothing is taken before its first batch, if that came by this connection.
+//   - A batch that is out of order only because the one before it must be retried gets a retriable error: see retries.
 //   - The timeout is the partition's to keep; a partition that keeps silent is given up a little later.
 //   - compression.type other than "producer" makes us compress again.
 //   - Batches of a mirrored topic come from a log in another cluster, as they are there, several at a time (record.MirrorTag); that takes CLUSTER_ACTION beside WRITE.
@@ -519,6 +520,7 @@ func (p *produce) remember() {
 
 // Encode implements Response.
 func (p *produce) Encode(o *wire.Out) {
+	p.noteRetries()
 	p.appendTo(&o.Writer, p.brokers, p.call.Conn.throttle())
 	p.done()
 }

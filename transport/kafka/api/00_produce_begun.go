@@ -32,6 +32,10 @@ type begunKey struct {
 	producer  protocol.ProducerID
 }
 
+func (p *produce) topicHash(t *produceTopic) uint64 {
+	return xxhash.Sum64(p.name(t)) ^ xxhash.Sum64(t.id[:])
+}
+
 // noteFirst notes of each batch whether it is its producer's first, or comes behind one. Called for every request, in their order.
 func (p *produce) noteFirst() {
 	c := p.call.Conn
@@ -44,11 +48,12 @@ func (p *produce) noteFirst() {
 				b.Magic() != record.Magic2 || b.ProducerID() < 0 {
 				continue
 			}
+			part.sequences = sequencesOf(b)
 			if b.BaseSequence() != 0 && len(c.begun) == 0 && !part.answered && !c.refusals.active(p.call.Arrived) {
 				continue
 			}
 			if topic == 0 {
-				topic = xxhash.Sum64(p.name(t)) ^ xxhash.Sum64(t.id[:])
+				topic = p.topicHash(t)
 			}
 			key := begunKey{topic, part.partition, protocol.ProducerID(b.ProducerID())}
 			epoch := protocol.ProducerEpoch(b.ProducerEpoch())

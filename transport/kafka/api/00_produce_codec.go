@@ -47,6 +47,7 @@ type producePart struct {
 	crowded   bool   // it was refused because the partition has too many producers
 
 	remirrored []int64 // see protocol.Produce
+	sequences  sequenceRange
 
 	answered       bool
 	code           protocol.Code

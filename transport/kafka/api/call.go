@@ -79,6 +79,7 @@ type Conn struct {
 	produces []*produce // free for reuse
 	begun    map[begunKey]*begun
 	refusals refusals
+	retries  retries
 	started  *int64 // the producer that sent a first batch last
 	fetches  fetchConn
 	sharers  map[sharer]shareSession // who may have a share session by this connection; nil: nobody
