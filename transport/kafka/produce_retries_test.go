@@ -58,7 +58,9 @@ func TestBatchesBehindARetriedOneAreRetriedToo(t *testing.T) {
 		want    []protocol.Code
 	}{
 		"a full disk ends the leadership": {
-			[]sequencedBatch{{7, 0, 10, notLeader}, {7, 0, 11, diskFull}, {7, 0, 12, outOfOrder}, {7, 0, 13, outOfOrder}},
+			[]sequencedBatch{
+				{7, 0, 10, notLeader}, {7, 0, 11, diskFull}, {7, 0, 12, outOfOrder}, {7, 0, 13, outOfOrder},
+			},
 			[]protocol.Code{notLeader, diskFull, retry, retry},
 		},
 		"the leadership begins between two batches": {
@@ -69,7 +71,9 @@ func TestBatchesBehindARetriedOneAreRetriedToo(t *testing.T) {
 			[]sequencedBatch{{7, 0, last, diskFull}, {7, 0, 0, outOfOrder}}, []protocol.Code{diskFull, retry},
 		},
 		"the client gives up the first batch": {
-			[]sequencedBatch{{7, 0, 10, diskFull}, {7, 0, 11, outOfOrder}, {7, 0, 11, outOfOrder}, {7, 0, 12, outOfOrder}},
+			[]sequencedBatch{
+				{7, 0, 10, diskFull}, {7, 0, 11, outOfOrder}, {7, 0, 11, outOfOrder}, {7, 0, 12, outOfOrder},
+			},
 			[]protocol.Code{diskFull, retry, outOfOrder, outOfOrder},
 		},
 		"the retry succeeds, and the log then loses it": {
