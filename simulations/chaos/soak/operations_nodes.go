@@ -29,6 +29,7 @@ func (w *world) upgrade() {
 	c := w.prod
 	c.use(w.binary)
 	w.applyFlags = ""
+	w.startChurn()
 	c.roll(c.awaitHealth)
 	c.troupe("cluster upgrade --dry-run")
 	c.troupe("cluster upgrade")

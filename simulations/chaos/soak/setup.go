@@ -91,7 +91,11 @@ func (w *world) startWatching() {
 	go every(w.ctx, 15*time.Second, w.watch.sampleStore)
 	go every(w.ctx, 15*time.Second, w.watch.sampleSnapshots)
 	go every(w.ctx, 15*time.Second, w.watch.sampleHeaps)
-	go every(w.ctx, 3*time.Second, w.prod.churn)
+	if w.beforeUpgrade() {
+		w.prod.churn() // only once: the last release fails to drain a node while a topic is deleted
+	} else {
+		w.startChurn()
+	}
 	go every(w.ctx, 2*time.Second, w.standby.churn)
 	for host := 1; host <= spareHost; host++ {
 		go w.intrude(host)
@@ -133,3 +137,5 @@ func (w *world) tearDown() {
 		w.site.server.Kill()
 	}
 }
+
+func (w *world) startChurn() { go every(w.ctx, 3*time.Second, w.prod.churn) }
