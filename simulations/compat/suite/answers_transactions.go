@@ -34,7 +34,8 @@ func (a *asker) producer() (p producer) {
 
 func initialising(id string) *kmsg.InitProducerIDRequest {
 	r := kmsg.NewPtrInitProducerIDRequest()
-	r.TransactionalID, r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = &id, 60_000, -1, -1
+	// ListTransactions sees the transactions of earlier cases, and Kafka aborts an expired one up to 10 s later.
+	r.TransactionalID, r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = &id, 900_000, -1, -1
 	return r
 }
 
