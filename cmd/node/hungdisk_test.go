@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,7 +28,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
 
-// hangingFS is a directory in which probes wait while the gate is locked.
+// hangingFS is a directory in which probes and flushes wait while the gate is locked.
 type hangingFS struct {
 	env.FS
 	gate *sync.RWMutex
@@ -38,24 +40,50 @@ func (h hangingFS) OpenDurable(name string) (env.DurableFile, error) {
 	return h.FS.OpenDurable(name)
 }
 
-// startWithHangingDisk starts three nodes. The last one has its metadata apart from the returned log directory.
-func startWithHangingDisk(t *testing.T, gate *sync.RWMutex) (nodes [3]*Node, dir string) {
+func (h hangingFS) Open(name string, write bool) (env.File, error) {
+	return h.wrap(h.FS.Open(name, write))
+}
+
+func (h hangingFS) Create(name string) (env.File, error) { return h.wrap(h.FS.Create(name)) }
+
+func (h hangingFS) wrap(f env.File, err error) (env.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return hangingFile{f, h.gate}, nil
+}
+
+type hangingFile struct {
+	env.File
+	gate *sync.RWMutex
+}
+
+func (h hangingFile) Sync() error {
+	h.gate.RLock()
+	defer h.gate.RUnlock()
+	return h.File.Sync()
+}
+
+// startWithHangingDisk starts three nodes, with their metadata apart from their logs. It returns the directory of the
+// last node that the setting names, which is the one that can hang.
+func startWithHangingDisk(t *testing.T, gate *sync.RWMutex, setting string) (nodes [3]*Node, dir string) {
 	peers := []string{testkit.Address(t), testkit.Address(t), testkit.Address(t)}
 	var errs [3]error
 	var starting sync.WaitGroup
 	for i := range nodes {
-		dir = t.TempDir()
+		dirs := map[string]string{"log.dirs": t.TempDir(), "metadata.log.dir": t.TempDir()}
+		dir = dirs[setting]
 		c := Config{Version: "test", Settings: settings(t, []protocol.ConfigEntry{
-			{Key: "node.id", Value: fmt.Sprint(i + 1)}, {Key: "log.dirs", Value: dir},
-			{Key: "metadata.log.dir", Value: t.TempDir()}, {Key: "http.listener", Value: ""},
+			{Key: "node.id", Value: fmt.Sprint(i + 1)}, {Key: "log.dirs", Value: dirs["log.dirs"]},
+			{Key: "metadata.log.dir", Value: dirs["metadata.log.dir"]}, {Key: "http.listener", Value: ""},
 			{Key: "listeners", Value: "PLAINTEXT://" + testkit.Address(t)}, {Key: "peer.listeners", Value: peers[i]},
 			{Key: "peer.join", Value: strings.Join(peers, ",")}, {Key: "peer.bootstrap.expect", Value: "3"},
 			{Key: "broker.stall.timeout.ms", Value: "2000"}, {Key: "auto.demotion.recovery.ms", Value: "500"},
 		}...)}
-		e, logDir := osenv.New(), dir
+		e := osenv.New()
 		e.LookFS = func(path string) (env.FS, error) {
 			files, err := osenv.New().LookFS(path)
-			if err == nil && i == 2 && path == logDir {
+			if err == nil && i == 2 && path == dirs[setting] {
 				files = hangingFS{files, gate}
 			}
 			return files, err
@@ -77,7 +105,7 @@ func startWithHangingDisk(t *testing.T, gate *sync.RWMutex) (nodes [3]*Node, dir
 func TestHealthNamesAHungDiskAndItsNodeReturnsByItself(t *testing.T) {
 	t.Parallel()
 	var gate sync.RWMutex
-	nodes, dir := startWithHangingDisk(t, &gate)
+	nodes, dir := startWithHangingDisk(t, &gate, "log.dirs")
 	client, err := kgo.NewClient(kgo.SeedBrokers(nodes[0].KafkaAddresses()...))
 	if err != nil {
 		t.Fatal(err)
@@ -154,18 +182,73 @@ func TestANodeWithAHungMetadataDiskSendsItsClientsAway(t *testing.T) {
 	sick := c.leader(0)
 	refused := func() error {
 		conn := api.Conn{Server: sick.node.server}
-		return conn.Admit(&api.Row{Key: int16(kmsg.Heartbeat)})
+		return conn.Admit(&api.Row{Key: int16(kmsg.FindCoordinator)})
 	}
 	sick.Disk.Sickness = sim.Sickness{Hung: true}
 	c.until("the node knows that it is outdated", sick.node.images.Outdated)
 	resp, closed := c.exchange(sick, &kmsg.MetadataRequest{Version: 7})
 	leader := resp.(*kmsg.MetadataResponse).Topics[0].Partitions[0].Leader
 	if leader >= 0 || !closed || refused() == nil || sick.node.checkIsolation() == nil {
-		t.Errorf("Metadata names leader %d and closes the connection: %v; a heartbeat: %v; readiness: %v",
+		t.Errorf("Metadata names leader %d and closes the connection: %v; FindCoordinator: %v; readiness: %v",
 			leader, closed, refused(), sick.node.checkIsolation())
 	}
 	sick.Disk.Heal()
 	c.until("the node is current again", func() bool { return sick.node.checkIsolation() == nil && refused() == nil })
+}
+
+// franz-go keeps a coordinator that only closes its connections, until it next requests metadata.
+func TestFranzGoLeavesACoordinatorWhoseMetadataDiskHangs(t *testing.T) {
+	t.Parallel()
+	var gate sync.RWMutex
+	nodes, _ := startWithHangingDisk(t, &gate, "metadata.log.dir")
+	client, err := kgo.NewClient(kgo.SeedBrokers(nodes[0].KafkaAddresses()...), kgo.MetadataMaxAge(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 3, nil, "t"); err != nil {
+		t.Fatal(err)
+	}
+	transactionalID := coordinatedBy(t, 3, kadm.NewClient(client).FindTxnCoordinators)
+	group := coordinatedBy(t, 3, kadm.NewClient(client).FindGroupCoordinators)
+	initProducerID := func() error {
+		req := kmsg.NewPtrInitProducerIDRequest()
+		req.TransactionalID, req.TransactionTimeoutMillis = &transactionalID, 60_000
+		resp, err := req.RequestWith(t.Context(), client)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	}
+	heartbeat := func() error {
+		resp, err := (&kmsg.HeartbeatRequest{Group: group, MemberID: "stranger"}).RequestWith(t.Context(), client)
+		if err != nil {
+			return err
+		}
+		code := protocol.Code(resp.ErrorCode)
+		return testkit.Expect(code == protocol.UnknownMemberID, "a stranger's heartbeat gets %v", code)
+	}
+	testkit.Eventually(t, func() error { return errors.Join(initProducerID(), heartbeat()) })
+
+	gate.Lock()
+	defer gate.Unlock()
+	testkit.Eventually(t, func() error { return testkit.Expect(nodes[2].images.Outdated(), "node 3 is not outdated") })
+	testkit.Eventually(t, initProducerID)
+	testkit.Eventually(t, heartbeat)
+}
+
+type findCoordinators = func(context.Context, ...string) kadm.FindCoordinatorResponses
+
+// coordinatedBy returns a key that the node coordinates.
+func coordinatedBy(t *testing.T, node int32, find findCoordinators) string {
+	key, tries := "", 0
+	testkit.Eventually(t, func() error {
+		tries++
+		key = fmt.Sprint("key-", tries)
+		found := find(t.Context(), key)[key]
+		return testkit.Expect(found.Err == nil && found.NodeID == node, "the coordinator of %s: %+v", key, found)
+	})
+	return key
 }
 
 func TestANodeWithAHungMetadataDiskHoldsNoRequestOfAnotherNode(t *testing.T) {

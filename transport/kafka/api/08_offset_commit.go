@@ -67,7 +67,7 @@ func (c *Call) offsetsOf(req *kmsg.OffsetCommitRequest, cmd *protocol.CommitOffs
 		n += len(req.Topics[i].Partitions)
 	}
 	cmd.Offsets = make([]protocol.CommitOffset, 0, n)
-	img, denied := c.Conn.Images.Load(), c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group)
+	img, denied := c.Conn.Images.Load(), c.checkCoordinator(protocol.ACLRead, protocol.ACLGroup, req.Group)
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		topic, unknown := c.committedTopic(img, t.Topic, t.TopicID, c.Version >= offsetCommitSinceTopicID, denied)

@@ -64,6 +64,10 @@ func handleInitProducerID(c *Call) {
 		})
 		return
 	}
+	if c.Conn.outdated() { // any broker can serve this request, and this one may get no more IDs
+		c.Conn.Host.Hangup(errOutdated.End, errOutdated.Reason)
+		return
+	}
 	if code := c.deniedProducerID(); code != protocol.None {
 		fail(code)
 		return

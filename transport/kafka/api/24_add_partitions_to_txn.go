@@ -73,7 +73,7 @@ func (c *Call) addPartitions(t *kmsg.AddPartitionsToTxnRequestTransaction, done 
 		VerifyOnly: t.VerifyOnly, ByLeader: c.Version >= addPartitionsBatched,
 	}
 	img := c.Conn.Images.Load()
-	denied := c.denied(protocol.ACLWrite, protocol.ACLTransaction, t.TransactionalID)
+	denied := c.checkCoordinator(protocol.ACLWrite, protocol.ACLTransaction, t.TransactionalID)
 	var missing []protocol.Code // by row: why it cannot be in
 	for _, topic := range t.Topics {
 		known, ok := img.Topic(topic.Topic)

@@ -48,8 +48,9 @@ func handleAddOffsetsToTxn(c *Call) {
 		done(protocol.InvalidRequest)
 		return
 	}
-	if code := c.denied(protocol.ACLWrite, protocol.ACLTransaction, req.TransactionalID); code != protocol.None {
-		done(code)
+	denied := c.checkCoordinator(protocol.ACLWrite, protocol.ACLTransaction, req.TransactionalID)
+	if denied != protocol.None {
+		done(denied)
 		return
 	}
 	if code := c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group); code != protocol.None {

@@ -34,7 +34,10 @@ func handleTxnOffsetCommit(c *Call) {
 	if !c.read(req) {
 		return
 	}
-	denied := cmp.Or(c.denied(protocol.ACLWrite, protocol.ACLTransaction, req.TransactionalID), c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group))
+	denied := cmp.Or(
+		c.checkCoordinator(protocol.ACLWrite, protocol.ACLTransaction, req.TransactionalID),
+		c.checkCoordinator(protocol.ACLRead, protocol.ACLGroup, req.Group),
+	)
 	cmd := c.txnOffsets(req, denied)
 	done := func(reply any) {
 		m, ok := reply.(*protocol.OffsetsCommitted)

@@ -63,7 +63,7 @@ func handleConsumerGroupHeartbeat(c *Call) {
 
 // deniedSubscription is denied for a member of a group, and then for the topics that it names.
 func (c *Call) deniedSubscription(group string, topics []string) protocol.Code {
-	code := c.denied(protocol.ACLRead, protocol.ACLGroup, group)
+	code := c.checkCoordinator(protocol.ACLRead, protocol.ACLGroup, group)
 	for i := 0; i < len(topics) && code == protocol.None; i++ {
 		code = c.denied(protocol.ACLDescribe, protocol.ACLTopic, topics[i])
 	}

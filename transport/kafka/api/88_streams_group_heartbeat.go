@@ -34,7 +34,7 @@ func handleStreamsGroupHeartbeat(c *Call) {
 	cmd := streamsHeartbeatOf(req)
 	cmd.Member = c.member(req.Group, req.MemberID, req.InstanceID)
 	fault := c.Conn.Images.Load().Lacks(image.LevelStreams, "streams groups")
-	if code := c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group); code != protocol.None {
+	if code := c.checkCoordinator(protocol.ACLRead, protocol.ACLGroup, req.Group); code != protocol.None {
 		fault = protocol.Fault{Code: code}
 	} else if reason := wrongStreamsHeartbeat(req); reason != "" {
 		fault = protocol.Fault{Code: protocol.InvalidRequest, Reason: reason}

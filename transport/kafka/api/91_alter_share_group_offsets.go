@@ -58,7 +58,7 @@ func handleAlterShareGroupOffsets(c *Call) {
 // alterShares has the coordinator of a group do it, if the client may and there is anything to do.
 func (c *Call) alterShares(cmd *protocol.AlterShares, right protocol.ACLOperation, done func(*protocol.SharesAltered)) {
 	c.of, c.name = protocol.ACLGroup, cmd.GroupID
-	fault := protocol.Fault{Code: c.denied(right, protocol.ACLGroup, cmd.GroupID)}
+	fault := protocol.Fault{Code: c.checkCoordinator(right, protocol.ACLGroup, cmd.GroupID)}
 	if !fault.Failed() {
 		fault = c.Conn.Images.Load().Lacks(image.LevelShares, "share groups")
 	}

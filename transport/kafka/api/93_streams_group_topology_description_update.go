@@ -28,7 +28,8 @@ func handleStreamsGroupTopologyDescriptionUpdate(c *Call) {
 		out.ErrorCode, out.ErrorMessage = c.failed(f.Code), textOrNull(f.Reason)
 		c.reply(out)
 	}
-	lacks, denied := c.Conn.Images.Load().Lacks(image.LevelStreams, "streams groups"), c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group)
+	lacks := c.Conn.Images.Load().Lacks(image.LevelStreams, "streams groups")
+	denied := c.checkCoordinator(protocol.ACLRead, protocol.ACLGroup, req.Group)
 	switch {
 	case denied != protocol.None:
 		reply(protocol.Fault{Code: denied})

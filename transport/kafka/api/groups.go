@@ -31,7 +31,7 @@ type groupCommand interface {
 // askGroup sends a command to the coordinator of a group, if the client may, and calls done once, now or later: with its answer, or with that which the
 // command has for a failure. A group that a request with large answers names a third time is INVALID_REQUEST.
 func askGroup[R any](c *Call, id string, cmd groupCommand, wait time.Duration, done func(R)) {
-	if code := c.denied(groupRight(cmd), protocol.ACLGroup, id); code != protocol.None {
+	if code := c.checkCoordinator(groupRight(cmd), protocol.ACLGroup, id); code != protocol.None {
 		done(cmd.Failed(code).(R))
 		return
 	}

@@ -16,7 +16,7 @@ type coordinatorCommand interface {
 // askTransaction sends a command to the coordinator of a transactional id, if the client may, and calls done once: with its answer, or with the command's
 // own for why there is none. An id that one request names a third time to have it described is INVALID_REQUEST.
 func (c *Call) askTransaction(id string, cmd coordinatorCommand, done func(reply any)) {
-	if code := c.denied(transactionRight(cmd), protocol.ACLTransaction, id); code != protocol.None {
+	if code := c.checkCoordinator(transactionRight(cmd), protocol.ACLTransaction, id); code != protocol.None {
 		done(cmd.Failed(code))
 		return
 	}
