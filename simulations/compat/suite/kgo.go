@@ -84,7 +84,7 @@ func (s *kgoSuite) entry() door { return s.door }
 func (s *kgoSuite) prepare(ctx context.Context, dir string) error {
 	s.dir = dir
 	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
-		if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module suite\n\ngo 1.26.0\n"), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module suite\n\ngo 1.27.0\n"), 0o644); err != nil {
 			return err
 		}
 	}

@@ -24,7 +24,7 @@ var readerFiles embed.FS
 const (
 	readerKgo, readerSarama, readerSegment = kgoVersion, "v1.61.1", "v0.4.51"
 	readerJS                               = "2.2.4"
-	readerPython, readerAio                = "3.0.12", "0.14.0"
+	readerPython, readerAio                = "3.0.13", "0.15.0"
 )
 
 // readerSuite is the consumers of other people's libraries, which read every shape of answer that a log can make a broker give: see shapes.
@@ -57,13 +57,13 @@ func (s *readerSuite) prepare(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module suite\n\ngo 1.26.0\n"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module suite\n\ngo 1.27.0\n"), 0o644); err != nil {
 		return err
 	}
 	for _, args := range [][]string{
 		{"npm", "install", "--no-audit", "--no-fund", "kafkajs@" + readerJS, "snappyjs@0.7.0", "lz4js@0.2.0", "fzstd@0.1.1"},
 		{"python3", "-m", "venv", "python"},
-		{"python/bin/pip", "install", "-q", "kafka-python==" + readerPython, "aiokafka==" + readerAio, "cramjam==2.11.0", "python-snappy==0.7.3", "lz4==4.4.5", "zstandard==0.25.0"},
+		{"python/bin/pip", "install", "-q", "kafka-python==" + readerPython, "aiokafka==" + readerAio, "cramjam==2.16.1", "python-snappy==0.7.3", "lz4==4.4.5", "zstandard==0.26.0"},
 		{"go", "get", "github.com/twmb/franz-go@" + readerKgo, "github.com/IBM/sarama@" + readerSarama, "github.com/segmentio/kafka-go@" + readerSegment},
 		{"go", "build", "-o", "reader", "reader.go"},
 	} {
