@@ -43,6 +43,10 @@ var rdPatches = []struct{ file, old, new string }{
 	{"0077-compaction.c", "partition, 20, 1024)", "partition, 1100, 1024)"}, // what fills the last segment, so that it is rolled
 }
 
+// rdConfigure configures librdkafka's build. GCC 16 rejects a template of RapidJSON 1.1.0 that nothing instantiates.
+// Without -Wno-template-body, configure would disable RapidJSON, and the tests that need it would skip.
+var rdConfigure = []string{"./configure", "--disable-curl", "--disable-gssapi", "--CXXFLAGS=-Wno-template-body"}
+
 // prepare fetches and builds the tests, once: a stamp beside them tells which version is ready. All modes share them.
 func (s *rdSuite) prepare(ctx context.Context, dir string) (err error) {
 	if s.jars, err = process.KafkaJars(ctx, s.jars, filepath.Join(filepath.Dir(dir), "java")); err != nil {
@@ -51,7 +55,7 @@ func (s *rdSuite) prepare(ctx context.Context, dir string) (err error) {
 	dir = filepath.Join(filepath.Dir(dir), "librdkafka")
 	root := filepath.Join(dir, "node_modules", "node-rdkafka", "deps", "librdkafka")
 	s.dir = filepath.Join(root, "tests")
-	stamp, ready := filepath.Join(dir, "ready"), []byte(rdPackage+fmt.Sprint(rdPatches)+"\n")
+	stamp, ready := filepath.Join(dir, "ready"), []byte(rdPackage+fmt.Sprint(rdPatches, rdConfigure)+"\n")
 	if got, err := os.ReadFile(stamp); err == nil && bytes.Equal(got, ready) {
 		return nil
 	}
@@ -71,7 +75,7 @@ func (s *rdSuite) prepare(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	for _, step := range [][]string{
-		{"./configure", "--disable-curl", "--disable-gssapi"}, {"make", "-j2", "libs"}, {"make", "-j2", "-C", "tests", "build"},
+		rdConfigure, {"make", "-j2", "libs"}, {"make", "-j2", "-C", "tests", "build"},
 		{"make", "-C", "tests/java", "KAFKA_JARS=" + s.jars},
 	} {
 		if err := build(ctx, root, step[0], step[1:]...); err != nil {
