@@ -137,13 +137,19 @@ func (f *Future) forgetBut(v *View) error {
 
 func (f *Future) path(name string) string { return f.dir + futureDirSuffix + "/" + name }
 
-// extendSegment copies up to room bytes of the first size ones of a segment; behind the last of a rolled one come its indexes.
-func (f *Future) extendSegment(v *View, s *segment, size, room int64) (copied int64, err error) {
+// copyOf returns the record of what the copy has of a segment, which is empty at first.
+func (f *Future) copyOf(s *segment) *copiedSegment {
 	c := f.segments[s.base]
 	if c == nil {
 		c = &copiedSegment{of: s, bytes: map[string]int64{}}
 		f.segments[s.base] = c
 	}
+	return c
+}
+
+// extendSegment copies up to room bytes of the first size ones of a segment; behind the last of a rolled one come its indexes.
+func (f *Future) extendSegment(v *View, s *segment, size, room int64) (copied int64, err error) {
+	c := f.copyOf(s)
 	from := c.bytes[logSuffix]
 	upTo := min(size, from+room)
 	if upTo <= from {
@@ -236,10 +242,13 @@ func (f *Future) copyFrom(in env.File, name string, from, upTo int64) (err error
 }
 
 // Complete copies the rest of a log that is closed, clean or not, and makes all of it durable. ErrStale if so much has changed since Extend that clients
-// should not wait for it.
+// should not wait for it, or if the log closed before it had installed a compacted segment.
 func (f *Future) Complete(l *Log) error {
 	v := l.View()
 	if f.of != v.shared || f.truncations != v.truncations {
+		return ErrStale
+	}
+	if slices.ContainsFunc(l.all(), func(s *segment) bool { return s.pending.Load() != nil }) {
 		return ErrStale
 	}
 	if err := f.forgetBut(v); err != nil {
@@ -272,7 +281,21 @@ func (f *Future) Complete(l *Log) error {
 			}
 		}
 	}
+	f.countCopied(l, files)
 	return f.to.SyncDir(f.dir + futureDirSuffix)
+}
+
+// countCopied records the segments among files that were copied in full, for the check in TakeOver.
+func (f *Future) countCopied(l *Log, files []env.Entry) {
+	sizes := make(map[string]int64, len(files))
+	for _, e := range files {
+		sizes[e.Name] = e.Size
+	}
+	for _, s := range l.all() {
+		if size, ok := sizes[offsetName(s.base, logSuffix)]; ok {
+			f.copyOf(s).bytes[logSuffix] = min(size, s.size) // a file may have padding after its last batch
+		}
+	}
 }
 
 // needs reports whether Open would want a file of the directory: not what is half written, nor segments that were dropped. The last of these stays, though,
