@@ -3,6 +3,7 @@ package avro
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -156,10 +157,13 @@ func FuzzValidate(f *testing.F) {
 		ours, theirs = append(ours, s), append(theirs, library.MustParse(c.schema))
 		f.Add(uint8(i), mustEncode(f, s, c.in))
 	}
-	stricter := regexp.MustCompile(`UTF-8|0 or 1|a block declares|exceeds 32 bits|too many|key twice|its precision`)
+	stricter := regexp.MustCompile(`UTF-8|0 or 1|a block declares|exceeds 32 bits|key twice|its precision`)
 	libraryLimit := regexp.MustCompile(`zero-byte|recursion|decimal`)
 	fuzztest.Run(f, func(t *testing.T, choice uint8, payload []byte) {
 		s, oracle := ours[int(choice)%len(ours)], theirs[int(choice)%len(ours)]
+		if errors.Is(s.Validate(payload), errTooMany) {
+			return // the library would allocate up to a million items, which the budget would charge to this package
+		}
 		var want, got any
 		rest, theirErr := oracle.Decode(payload, &want, library.TaggedUnions())
 		if theirErr != nil || len(rest) > 0 {
