@@ -3,6 +3,7 @@ package scenarios
 import (
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,12 +57,16 @@ func TestOperator(t *testing.T) {
 }
 
 func TestLogDirs(t *testing.T) {
+	incompleteCopy := regexp.MustCompile(`the copy of \S+ has \d+ of \d+ bytes`)
 	each(t, "log-dirs", 10)
 	moved := 0
 	for seed := range uint64(3) {
 		var trace strings.Builder // Seen has warnings alone
 		LogDirs(seed, &trace)
 		moved += strings.Count(trace.String(), "a replica has moved to another log directory")
+		if refusal := incompleteCopy.FindString(trace.String()); refusal != "" {
+			t.Errorf("seed %d: a move failed: %s", seed, refusal)
+		}
 	}
 	if moved < 10 {
 		t.Errorf("only %d replicas moved", moved)
