@@ -100,6 +100,9 @@ func failing(r result) (rows []healthCheck) {
 		return []healthCheck{{Check: "command", Detail: strings.TrimSpace(r.stderr)}}
 	}
 	return slices.DeleteFunc(rows, func(row healthCheck) bool {
+		if row.Status == "warn" && row.Condition == "" {
+			return true // a note on a skipped check or on abridged advice, which does not count for the exit code
+		}
 		known := condition.Named(row.Condition)
 		return row.Status == "ok" || known != nil && known.Severity == condition.Advice
 	})

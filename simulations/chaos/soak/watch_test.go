@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"io"
+	"slices"
 	"testing"
 	"time"
 )
@@ -28,6 +29,26 @@ func TestHealthMustNotPassWhileACanaryWaits(t *testing.T) {
 		if len(w.findings) != c.expectedFindings {
 			t.Errorf("health %s: the findings are %q", name, w.findings)
 		}
+	}
+}
+
+func TestOnlyRowsThatCountForTheVerdictAreFailing(t *testing.T) {
+	const output = `[
+		{"check": "brokers", "status": "ok"},
+		{"check": "backup", "status": "fail", "condition": "backup-fails"},
+		{"check": "connect", "status": "warn", "condition": "connector-retrying"},
+		{"check": "later", "status": "warn", "condition": "of-another-release"},
+		{"check": "unnamed", "status": "fail"},
+		{"check": "groups", "status": "warn", "condition": "group-behind"},
+		{"check": "groups", "status": "warn", "detail": "and 5 more findings of group-behind"},
+		{"check": "redundancy", "status": "warn", "detail": "settings not checked"}
+	]`
+	var checks []string
+	for _, row := range failing(result{code: 4, stdout: output}) {
+		checks = append(checks, row.Check)
+	}
+	if want := []string{"backup", "connect", "later", "unnamed"}; !slices.Equal(checks, want) {
+		t.Errorf("the failing checks are %q, want %q", checks, want)
 	}
 }
 
