@@ -3,7 +3,6 @@ package avro
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -157,12 +156,15 @@ func FuzzValidate(f *testing.F) {
 		ours, theirs = append(ours, s), append(theirs, library.MustParse(c.schema))
 		f.Add(uint8(i), mustEncode(f, s, c.in))
 	}
-	stricter := regexp.MustCompile(`UTF-8|0 or 1|a block declares|exceeds 32 bits|key twice|its precision`)
+	stricter := regexp.MustCompile(`UTF-8|0 or 1|a block declares|exceeds 32 bits|too many|key twice|its precision`)
 	libraryLimit := regexp.MustCompile(`zero-byte|recursion|decimal`)
-	fuzztest.Run(f, func(t *testing.T, choice uint8, payload []byte) {
+	// Each null that Validate admits is decoded twice by the library, printed twice, and passes through JSON.
+	const bytesPerValue = 512
+	budget := fuzztest.Budget{Fixed: 1<<20 + valuesFree*bytesPerValue, PerByte: valuesPerByte * bytesPerValue}
+	budget.Run(f, func(t *testing.T, choice uint8, payload []byte) {
 		s, oracle := ours[int(choice)%len(ours)], theirs[int(choice)%len(ours)]
-		if errors.Is(s.Validate(payload), errTooMany) {
-			return // the library would allocate up to a million items, which the budget would charge to this package
+		if err := s.Validate(payload); err != nil && stricter.MatchString(err.Error()) {
+			return // the library may read on, and allocate a million items that the budget would charge to this package
 		}
 		var want, got any
 		rest, theirErr := oracle.Decode(payload, &want, library.TaggedUnions())
