@@ -188,6 +188,23 @@ func FuzzValidate(f *testing.F) {
 	})
 }
 
+// FuzzToJSON holds the validator and the conversion to the usual memory budget, which FuzzValidate's library exceeds.
+func FuzzToJSON(f *testing.F) {
+	var schemas []*Schema
+	for i, c := range conversions {
+		s := mustParse(f, c.schema)
+		schemas = append(schemas, s)
+		f.Add(uint8(i), mustEncode(f, s, c.in))
+		f.Add(uint8(i), append(bytes.Repeat([]byte{2 * valuesPerByte}, 800), 0)) // as many nulls as are admitted
+	}
+	fuzztest.Run(f, func(t *testing.T, choice uint8, payload []byte) {
+		doc, err := schemas[int(choice)%len(schemas)].ToJSON(payload)
+		if err == nil && len(doc) == 0 {
+			t.Fatal("there is neither a document nor an error")
+		}
+	})
+}
+
 func BenchmarkValidate(b *testing.B) {
 	s := mustParse(b, order)
 	payload := mustEncode(b, s, orderJSON)
