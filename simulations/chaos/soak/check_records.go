@@ -135,6 +135,7 @@ func (w *world) compareLogs(all logs) (err error) {
 func (w *world) settle(c *cluster) {
 	w.apps.pause()
 	all := c.awaitLogs()
+	w.settled = time.Now()
 	committed, err := w.ledger.Settle(all)
 	for _, id := range committed[orders] {
 		w.apps.totals[accountOf(id)] = w.apps.totals[accountOf(id)].add(id)
@@ -144,6 +145,17 @@ func (w *world) settle(c *cluster) {
 	if err = errors.Join(err, w.compareLogs(all)); err != nil {
 		w.fail(records, "the logs of %s differ from what was acknowledged:\n%v", c.name, err)
 	}
+}
+
+// settleIfDue judges production's logs within a long step, before retention deletes records that no check has seen.
+// The rest of the retention time is enough for one more wait of patience.
+func (w *world) settleIfDue() {
+	if w.apps.running == nil || time.Since(w.settled) < retention/3 {
+		return
+	}
+	w.script.line("# the producers pause for a check of the logs")
+	defer w.apps.resume()
+	w.settle(w.prod)
 }
 
 // checkCopy waits until another cluster has the settled records.

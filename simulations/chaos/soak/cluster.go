@@ -211,5 +211,6 @@ func (c *cluster) roll(await func()) {
 		c.nodes[i].process.stop()
 		c.start(c.nodes[i], "start")
 		await()
+		c.w.settleIfDue()
 	}
 }

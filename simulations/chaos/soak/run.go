@@ -171,6 +171,7 @@ func (r *runner) take(s *step) {
 		if s.possible != nil && !s.possible(r.world) {
 			r.fail(harness, "it is not possible now")
 		}
+		r.settleIfDue()
 		s.run(r.world)
 		r.prod.awaitHealth()
 	})

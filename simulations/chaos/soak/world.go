@@ -54,6 +54,8 @@ type world struct {
 	applyFlags string
 	// keyRotated is when the last rotation of the backup's key ended.
 	keyRotated time.Time
+	// settled is when the records of the ledger were last judged.
+	settled time.Time
 
 	mu       sync.Mutex
 	step     string
