@@ -154,6 +154,15 @@ func (t *watch) heapGoal(n node) (float64, error) {
 	return metrics["go_memstats_next_gc_bytes"], err
 }
 
+// sampleGoroutines keeps every profile, named by the second of the run. The difference between two of them shows which
+// goroutines have grown in number.
+func (t *watch) sampleGoroutines() {
+	extension := fmt.Sprintf(".%05.0f.goroutines", t.w.elapsed().Seconds())
+	for _, n := range slices.Concat(t.w.prod.view().nodes, t.w.standby.view().nodes) {
+		_, _ = t.download(n, "/debug/pprof/goroutine", extension) // fails if it is down
+	}
+}
+
 // sampleSnapshots leaves out the IDs of deleted topics. A cluster keeps the last 65,536, which no run reaches. It also
 // leaves out one truncation for each partition and rollback, which stays for replicas that may return.
 func (t *watch) sampleSnapshots() {

@@ -91,6 +91,7 @@ func (w *world) startWatching() {
 	go every(w.ctx, 15*time.Second, w.watch.sampleStore)
 	go every(w.ctx, 15*time.Second, w.watch.sampleSnapshots)
 	go every(w.ctx, 15*time.Second, w.watch.sampleHeaps)
+	go every(w.ctx, 30*time.Second, w.watch.sampleGoroutines)
 	if w.beforeUpgrade() {
 		w.prod.churn() // only once: the last release fails to drain a node while a topic is deleted
 	} else {
