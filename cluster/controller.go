@@ -123,6 +123,10 @@ type Controller struct {
 	gone      map[protocol.NodeID]bool // nodes whose process is no more, as the links say
 	leaving   *leaving                 // the node is about to stop
 
+	// contacts has the monotonic time of each quorum member's last message. Raft counts ticks, which run late when the
+	// node is short of CPU.
+	contacts map[uint64]time.Duration
+
 	diagnosis  diagnosed
 	suspension suspension
 	threads    actors.Threads // of the metadata log, so that other blocked work does not hold it up
@@ -160,6 +164,7 @@ func (c *Controller) Receive(ctx *actors.Context, msg any) {
 	case actors.Started:
 		c.ctx, c.broker, c.registrar = ctx, newBroker(&c.cfg, ctx), newRegistrar(&c.cfg, ctx)
 		c.surveyor = newSurveyor(c)
+		c.contacts = map[uint64]time.Duration{}
 		c.threads = ctx.NewThreadsFor(c.cfg.FS, metadataThreads)
 		c.open()
 	case *opened:
@@ -400,6 +405,7 @@ func (c *Controller) step(m *protocol.MemberMessage) {
 	if err := c.member.Step(m.Message); err != nil {
 		c.ctx.Logger().Debug("ignoring a message from another quorum member", "error", err)
 	}
+	c.recordContact()
 }
 
 // take queues a command, unless another node decides.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -33,8 +34,22 @@ func (c *Controller) quorumMember(at *raft.Status, m raft.MemberStatus) protocol
 	} else if m.Match > 0 {
 		out.LogEnd = int64(m.Match) + 1
 	}
-	if m.Silent >= 0 {
-		out.Silent = time.Duration(m.Silent) * c.tick
+	if m.ID == MemberID(c.cfg.Directory) {
+		out.Silent = 0
+	} else if heard, ok := c.contacts[m.ID]; ok && m.Silent >= 0 {
+		out.Silent = c.ctx.Mono() - heard
 	}
 	return out
+}
+
+// recordContact notes the time of the message that raft has just received.
+func (c *Controller) recordContact() {
+	sender := c.member.Sender()
+	if sender == 0 {
+		return
+	}
+	if _, known := c.contacts[sender]; !known {
+		maps.DeleteFunc(c.contacts, func(id uint64, _ time.Duration) bool { return c.member.Silent(id) < 0 })
+	}
+	c.contacts[sender] = c.ctx.Mono()
 }

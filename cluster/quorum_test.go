@@ -54,3 +54,32 @@ func TestTheLeaderSaysHowFarEachMemberIs(t *testing.T) {
 		t.Errorf("a follower says %+v", got)
 	}
 }
+
+// A leader that is short of CPU misses ticks, so a count of them understates the time.
+func TestTheSilenceOfAMemberIncludesAPauseOfTheLeader(t *testing.T) {
+	for _, pause := range []time.Duration{0, 300 * time.Millisecond, 5 * time.Second} {
+		v := threeVoters(t)
+		leader := v.leader()
+		const before, after = 250 * time.Millisecond, 10 * time.Millisecond
+		leader.cut = true
+		v.w.RunFor(before)
+		leader.proc.Pause()
+		v.w.RunFor(pause)
+		leader.proc.Resume()
+		v.w.RunFor(after)
+		voters := v.quorum(leader).Voters
+		if len(voters) != 3 {
+			t.Fatalf("the voters are %+v", voters)
+		}
+		cutFor := before + pause + after
+		for _, m := range voters {
+			low, high := cutFor-after, cutFor+200*time.Millisecond
+			if m.Node == leader.id {
+				low, high = 0, 0
+			}
+			if m.Silent < low || m.Silent > high {
+				t.Errorf("pause of %v: node %d is silent for %v, want %v to %v", pause, m.Node, m.Silent, low, high)
+			}
+		}
+	}
+}

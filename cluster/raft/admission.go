@@ -58,6 +58,7 @@ func (m *Member) admit(msg *raftpb.Message) error {
 	}
 	if from == m.leader || belongs(m.conf, from) {
 		m.heard[from] = m.ticks
+		m.sender = from
 	}
 	return nil
 }

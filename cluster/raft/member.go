@@ -111,6 +111,7 @@ type Member struct {
 	changedAt uint64            // no change of membership in the log is behind this entry
 	barrier   uint64            // see settled
 	heard     map[uint64]uint64 // by member: the tick of its last message
+	sender    uint64            // see Sender
 	asked     uint64            // the tick at which the others were asked last who leads
 	gone      goneLeader
 	early     *raftpb.Message // see wasAsked; it came at tick earlyAt
@@ -213,6 +214,7 @@ func (m *Member) Propose(data []byte) error {
 // Step takes a message of another member. An error means that it was none, was meant for somebody else, such as the member whose directory was
 // lost here, or came from nobody who has a say: it is then forgotten.
 func (m *Member) Step(message []byte) error {
+	m.sender = 0
 	if m.failed {
 		return raft.ErrStopped
 	}

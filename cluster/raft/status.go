@@ -98,6 +98,9 @@ func (m *Member) InContact() bool {
 	return heard > len(m.Voters())/2
 }
 
+// Sender is the member whose silence the last call of Step has ended, or 0 if its message did not count as contact.
+func (m *Member) Sender() uint64 { return m.sender }
+
 // Silent is how many ticks ago a member was heard; -1 if it never was.
 func (m *Member) Silent(id uint64) int64 {
 	if id == m.cfg.ID {
