@@ -21,6 +21,8 @@ const (
 	recentContact = 1.0
 	// contactExpiry is the time after which the last contact with a node that has died is no longer recent.
 	contactExpiry = 1250 * time.Millisecond
+	// slowSurvey is the time that a frozen node takes. No survey waits longer for a contact to expire.
+	slowSurvey = 2 * time.Second
 )
 
 // inContact returns the nodes that the active controller has just heard from, or nil if they include no majority of
@@ -50,17 +52,17 @@ func (s *survey) unreachableInContact() []int32 {
 	return slices.DeleteFunc(inContact(s.cluster.Quorum), func(id int32) bool { return s.unreachable[id] == nil })
 }
 
-// findRunning finds the unreachable nodes that are running. A node may have died just before the survey began, so a
-// survey that was quick is repeated after contactExpiry.
-func (s *survey) findRunning(ctx context.Context, began time.Time) {
+// findRunning finds the unreachable nodes that are running. A node may have died just before the survey began, so the
+// cluster is described again once that contact has expired, unless the first description was late enough.
+func (s *survey) findRunning(ctx context.Context, began, described time.Time) {
 	if len(s.unreachableInContact()) == 0 {
 		return
 	}
 	ctx, cancel := withShare(ctx, 0.6)
 	defer cancel()
-	if wait := contactExpiry - time.Since(began); wait > 0 {
+	if wait := min(contactExpiry, slowSurvey-described.Sub(began)); wait > 0 {
 		select {
-		case <-time.After(wait):
+		case <-time.After(time.Until(described.Add(wait))):
 		case <-ctx.Done():
 			return
 		}

@@ -125,6 +125,33 @@ func TestANodeThatHasJustDiedIsNotCalledRunning(t *testing.T) {
 	})
 }
 
+// The survey may spend its time after it has read the quorum, for example on a bootstrap address that is slow.
+func TestAnOldDescriptionOfTheQuorumIsReadAgain(t *testing.T) {
+	t.Parallel()
+	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set("broker.session.timeout.ms", "60000"))
+	c := connectWithout(t, cluster)
+	s := &survey{client: c}
+	testkit.Eventually(t, func() (err error) {
+		s.cluster, err = c.DescribeCluster(t.Context())
+		if err != nil {
+			return err
+		}
+		return testkit.Expect(len(inContact(s.cluster.Quorum)) == 3, "quorum: %+v", s.cluster.Quorum)
+	})
+	victim := 2
+	if s.cluster.Quorum.Leader == 2 {
+		victim = 3
+	}
+	cluster.Kill(victim)
+	began := time.Now()
+	time.Sleep(slowSurvey)
+	s.findGone(t.Context())
+	s.findRunning(t.Context(), began, began)
+	if down := s.down(); !slices.Equal(down, []int32{int32(victim)}) {
+		t.Errorf("nodes %v count as running and %v as down, but node %d has died", s.running, down, victim)
+	}
+}
+
 func TestANodeThatAdvertisesAWrongAddressIsNotCalledDown(t *testing.T) {
 	t.Parallel()
 	wrong := testkit.Address(t)

@@ -33,13 +33,21 @@ type survey struct {
 	skipSubscriptions bool // describing all groups is too expensive for the diagnosis of one
 }
 
+type description struct {
+	cluster  admin.Cluster
+	received time.Time
+}
+
 // newSurvey finds the nodes that respond. A frozen node takes 2 s of the time; later requests do not wait for it.
 func newSurvey(ctx context.Context, c *admin.Client) (*survey, error) {
 	began := time.Now()
 	first, cancel := withShare(ctx, 0.85)
 	defer cancel()
 	identified := begin(first, func(ctx context.Context) (identities, error) { return identify(ctx, c), nil })
-	described := begin(first, c.DescribeCluster)
+	described := begin(first, func(ctx context.Context) (description, error) {
+		cluster, err := c.DescribeCluster(ctx)
+		return description{cluster, time.Now()}, err
+	})
 	reported := begin(first, c.DescribeConditions)
 	s := &survey{client: c}
 	ids, _ := identified.wait()
@@ -47,13 +55,13 @@ func newSurvey(ctx context.Context, c *admin.Client) (*survey, error) {
 		s.conflict = ids
 		return s, nil
 	}
-	var err error
-	s.cluster, err = described.wait()
+	d, err := described.wait()
 	if err != nil {
 		return nil, err
 	}
+	s.cluster = d.cluster
 	s.findGone(ctx)
-	s.findRunning(ctx, began)
+	s.findRunning(ctx, began, d.received)
 	s.reported, s.reportedErr = reported.wait()
 	return s, nil
 }
