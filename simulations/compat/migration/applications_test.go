@@ -133,14 +133,49 @@ func (a *applications) results(c *cluster) map[string]map[string][]string {
 		if !slices.Contains(a.consumers, name) {
 			continue
 		}
-		text, _ := os.ReadFile(filepath.Join(a.dir, name)) // it may not exist yet
+		orders := a.lines(name)
+		if name == "workers" {
+			orders = withoutRedeliveries(orders, a.lines("unacknowledged"))
+		}
 		out[name] = map[string][]string{}
-		for line := range strings.Lines(string(text)) {
-			n, _ := strconv.Atoi(strings.TrimSpace(line)) // anything else is a wrong value of k0
-			out[name][orderKey(n)] = append(out[name][orderKey(n)], strings.TrimSpace(line))
+		for _, order := range orders {
+			n, _ := strconv.Atoi(order) // anything else is a wrong value of k0
+			out[name][orderKey(n)] = append(out[name][orderKey(n)], order)
 		}
 	}
 	return out
+}
+
+func (a *applications) lines(file string) (lines []string) {
+	text, _ := os.ReadFile(filepath.Join(a.dir, file)) // it may not exist yet
+	for line := range strings.Lines(string(text)) {
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	return lines
+}
+
+// withoutRedeliveries removes one repetition of an order for each of its acknowledgements that failed.
+func withoutRedeliveries(deliveries, unacknowledged []string) (orders []string) {
+	excused, seen := map[string]int{}, map[string]bool{}
+	for _, order := range unacknowledged {
+		excused[order]++
+	}
+	for _, order := range deliveries {
+		if seen[order] && excused[order] > 0 {
+			excused[order]--
+			continue
+		}
+		seen[order] = true
+		orders = append(orders, order)
+	}
+	return orders
+}
+
+func TestOnlyAFailedAcknowledgementExcusesARepetition(t *testing.T) {
+	got := withoutRedeliveries(strings.Fields("1 2 3 4 1 2 3 3"), strings.Fields("2 3 4 5"))
+	if want := strings.Fields("1 2 3 4 1 3"); !slices.Equal(got, want) {
+		t.Fatalf("got %v, want %v", got, want)
+	}
 }
 
 func orderKey(n int) string { return fmt.Sprint("k", n%20) }
@@ -172,7 +207,8 @@ func (a *applications) check(c *cluster) {
 		}
 		return err
 	})
-	a.t.Logf("%d orders are in every output once", a.orders)
+	a.t.Logf("%d orders are in every output once; %d share acknowledgements failed", a.orders,
+		len(a.lines("unacknowledged")))
 }
 
 func compare(name string, got, want map[string][]string) error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,6 +90,35 @@ func (c *cluster) createTopics(partitions int32, names ...string) {
 	c.t.Helper()
 	created, err := c.admin.CreateTopics(c.t.Context(), partitions, int16(len(c.Brokers)), nil, names...)
 	must(c.t, err, created.Error())
+}
+
+// moveLeaders gives every partition of a topic another leader, as the balancer may do at any time.
+func (c *cluster) moveLeaders(topic string) {
+	c.t.Helper()
+	before, err := c.admin.ListTopics(c.t.Context(), topic)
+	must(c.t, err, before.Error())
+	var reordered kadm.AlterPartitionAssignmentsReq
+	for _, p := range before[topic].Partitions {
+		next := slices.Index(p.Replicas, p.Leader) + 1
+		reordered.Assign(topic, p.Partition, slices.Concat(p.Replicas[next:], p.Replicas[:next]))
+	}
+	assigned, err := c.admin.AlterPartitionAssignments(c.t.Context(), reordered)
+	must(c.t, err, assigned.Error())
+	testkit.Eventually(c.t, func() error {
+		if _, err := c.admin.ElectLeaders(c.t.Context(), kadm.ElectPreferredReplica, before.TopicsSet()); err != nil {
+			return err
+		}
+		after, err := c.admin.ListTopics(c.t.Context(), topic)
+		if err = errors.Join(err, after.Error()); err != nil {
+			return err
+		}
+		for n, p := range before[topic].Partitions {
+			if after[topic].Partitions[n].Leader == p.Leader {
+				return fmt.Errorf("broker %d still leads %s-%d", p.Leader, topic, n)
+			}
+		}
+		return nil
+	})
 }
 
 func secureAddr(plain string) string {

@@ -156,6 +156,7 @@ func migrateAndReturn(t *testing.T, jars string, kafka4 bool) {
 	m.run("cutover")
 	s.checkPermissions(troupe)
 	apps.start(troupe)
+	troupe.moveLeaders("orders")
 	m.run("status")
 
 	apps.stop()

@@ -1,12 +1,14 @@
 import java.io.BufferedReader;
 import java.io.FileWriter;
 import java.io.InputStreamReader;
+import java.io.PrintWriter;
 import java.io.Writer;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.errors.NotLeaderOrFollowerException;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.connect.cli.ConnectDistributed;
@@ -18,7 +20,7 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
 /**
  * The applications of a cluster. Arguments: client properties, a directory, Connect's address, and whether the brokers
  * have the group protocols of Kafka 4. It reads "start APPLICATION BROKERS" and "stop APPLICATION", and responds to
- * each with "done" and the number of acknowledged orders. Any error ends the process.
+ * each with "done" and the number of acknowledged orders. Any unexpected error ends the process.
  */
 public class Applications {
     static final Duration POLL = Duration.ofMillis(50);
@@ -146,17 +148,37 @@ public class Applications {
         return streams::close;
     }
 
-    /** Appends orders to the file workers, as a member of a share group. */
+    /**
+     * Appends orders to the file workers, as a member of a share group. An acknowledgement fails if the partition's
+     * leader has changed since the delivery. Those orders are also appended to the file unacknowledged.
+     */
     static Step workers() throws Exception {
         var in = new KafkaShareConsumer<>(with("group.id", "workers"), new StringDeserializer(),
             new StringDeserializer());
         in.subscribe(List.of("orders"));
         Writer file = new FileWriter(dir + "/workers", true);
+        var unacknowledged = new PrintWriter(new FileWriter(dir + "/unacknowledged", true), true);
+        record Position(int partition, long offset) {}
+        Map<Position, String> delivered = new HashMap<>();
+        // The result of commitSync omits the acknowledgements that the client did not send to a former leader.
+        in.setAcknowledgementCommitCallback((partitions, e) -> {
+            if (e != null && !(e instanceof NotLeaderOrFollowerException)) fail(e);
+            partitions.forEach((p, offsets) -> {
+                for (long offset : offsets) {
+                    String order = delivered.get(new Position(p.partition(), offset));
+                    if (e != null && order != null) unacknowledged.println(order);
+                }
+            });
+        });
         return repeat(() -> {
-            for (var r : in.poll(POLL)) file.write(r.value() + "\n");
+            for (var r : in.poll(POLL)) {
+                file.write(r.value() + "\n");
+                delivered.put(new Position(r.partition(), r.offset()), r.value());
+            }
             file.flush();
-            in.commitSync().values().forEach(e -> e.ifPresent(Applications::fail));
-        }, in, file);
+            Thread.sleep(300); // so that a leader change finds records in flight
+            in.commitSync();
+        }, in, file, unacknowledged);
     }
 
     /** Runs a Kafka Connect worker. Its connector is in the cluster's topics. */
