@@ -64,7 +64,7 @@ func (d *decoder) decode(b []byte) (e event, err error) {
 	}
 	if err != nil {
 		if inner, ok := errors.AsType[*replication.EventError](err); ok {
-			err = errors.New(inner.Err) // without the rows, which are not for a status
+			err = inner.Unwrap() // without the dump of the header
 		}
 		return event{}, fmt.Errorf("cannot decode binlog event: %w", err)
 	}
