@@ -3,52 +3,71 @@ package releases
 import (
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
 
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
-	changes := apiChanges(t, release(t, latest).source, current(t).source)
-	for _, problem := range apiProblems(changes, lines(readFile(t, "testdata/changed-constants.txt"))) {
-		t.Error(problem)
+	released := release(t, latest).source
+	promised := readPromise(t)
+	for _, change := range apiChanges(t, released, current(t).source, supportedPackages(t, released)...) {
+		if promised.covers(changedName(change)...) {
+			t.Errorf("incompatible with the manual of %s: %s", latest, change)
+		}
 	}
 }
 
-// apiChanges returns the incompatible changes between the modules in two directories.
-func apiChanges(t *testing.T, old, now string) []string {
-	return lines(run(t, exec.Command(variable(t, "APIDIFF"), old, now))) // it exits with 0 even if it finds a break
-}
+var packagePath = regexp.MustCompile("`([a-z/]+)`")
 
-var changedConstant = regexp.MustCompile(`^- \S+: value changed from .+ to .+$`)
-
-func apiProblems(changes, allowed []string) (out []string) {
-	for _, line := range allowed {
-		if !changedConstant.MatchString(line) {
-			out = append(out, "only a changed constant value may be allowlisted: "+line)
-		} else if !slices.Contains(changes, line) {
-			out = append(out, "allowlisted, but not reported by apidiff: "+line)
+// supportedPackages returns the first column of the manual's table of supported packages.
+func supportedPackages(t *testing.T, root string) (out []string) {
+	_, section, _ := strings.Cut(readFile(t, filepath.Join(root, "docs/go-api.md")), "## Supported packages")
+	section, _, _ = strings.Cut(section, "\n#")
+	for _, line := range lines(section) {
+		if row, ok := strings.CutPrefix(line, "|"); ok {
+			cell, _, _ := strings.Cut(row, "|")
+			for _, m := range packagePath.FindAllStringSubmatch(cell, -1) {
+				out = append(out, "./"+m[1])
+			}
 		}
 	}
-	for _, line := range changes {
-		if !slices.Contains(allowed, line) {
-			out = append(out, "incompatible with "+latest+": "+line)
-		}
+	if len(out) == 0 {
+		t.Fatal("docs/go-api.md lists no supported packages")
 	}
 	return out
 }
 
-func TestOnlyConstantValuesCanBeAllowlisted(t *testing.T) {
-	value, removal := []string{"- ./a.Max: value changed from 2 to 3"}, []string{"- ./a.Max: removed"}
-	for _, c := range []struct {
-		changes, allowed []string
-		problems         int
-	}{{value, value, 0}, {value, nil, 1}, {nil, value, 1}, {removal, nil, 1}, {removal, removal, 1}} {
-		if got := apiProblems(c.changes, c.allowed); len(got) != c.problems {
-			t.Errorf("%+v: got %q", c, got)
+// apiChanges returns the incompatible changes between the packages of the modules in two directories.
+func apiChanges(t *testing.T, old, now string, packages ...string) []string {
+	apidiff := exec.Command(variable(t, "APIDIFF"), append([]string{old, now}, packages...)...)
+	return lines(run(t, apidiff)) // it exits with 0 even if it finds a break
+}
+
+var exportedName = regexp.MustCompile(`\b[A-Z]\w*`)
+
+// changedName returns the declaration that a line of apidiff is about, and its field or method if it has one.
+func changedName(change string) []string {
+	subject, _, _ := strings.Cut(change, ": ")
+	subject, _, _ = strings.Cut(subject, ", method set of")
+	if names := exportedName.FindAllString(subject, -1); names != nil {
+		return names
+	}
+	return []string{path.Base(subject)} // a whole package
+}
+
+func TestChangedName(t *testing.T) {
+	for change, want := range map[string]string{
+		"- ./a.Max: value changed from Two to Three":     "Max",
+		"- ./a/b.(*T).Method: removed":                   "T Method",
+		"- ./a.T.Method, method set of *Outer: removed":  "T Method",
+		"- package example.com/m/actors/client: removed": "client",
+	} {
+		if got := strings.Join(changedName(change), " "); got != want {
+			t.Errorf("%s: got %q, want %q", change, got, want)
 		}
 	}
 }
@@ -86,7 +105,7 @@ func (*T) Pointer(U) {}
 		t.Run(c.name, func(t *testing.T) {
 			now := writeModule(t, moved, c.from, c.to)
 			for i, old := range []map[string]string{released, moved} { // the next release has the aliases
-				got := strings.Join(apiChanges(t, writeModule(t, old, "", ""), now), "\n")
+				got := strings.Join(apiChanges(t, writeModule(t, old, "", ""), now, "./..."), "\n")
 				if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 					t.Errorf("release %d: got %q, want %q", i, got, c.want)
 				}
@@ -104,10 +123,10 @@ func TestInternalTypesMayMove(t *testing.T) {
 		"a/internal/w/v/v.go": declared,
 	}
 	old := writeModule(t, files, "", "")
-	if got := apiChanges(t, old, writeModule(t, files, "internal/v", "internal/w/v")); len(got) != 0 {
+	if got := apiChanges(t, old, writeModule(t, files, "internal/v", "internal/w/v"), "./..."); len(got) != 0 {
 		t.Errorf("a moved type: got %q", got)
 	}
-	if got := apiChanges(t, old, writeModule(t, files, "v.U", "v.Other")); len(got) != 1 {
+	if got := apiChanges(t, old, writeModule(t, files, "v.U", "v.Other"), "./..."); len(got) != 1 {
 		t.Errorf("another type: got %q", got)
 	}
 }

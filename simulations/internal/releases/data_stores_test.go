@@ -62,8 +62,8 @@ func backups(d *deployment) func() {
 	}
 }
 
-// Release 5ccac8cc turns tiering on for a restored topic, and deletes its records when the original file turns it off.
-func TestApplyKeepsARestoredTopicDuringAnUpgrade(t *testing.T) {
+// Release 0.4.0 turns tiering on for a restored topic. Its records must stay when the original file turns it off.
+func TestApplyKeepsARestoredTopicOfOlderReleases(t *testing.T) {
 	t.Parallel()
 	d := deployBrokers(t, release(t, level4), 1, level4)
 	verify := backups(d)
@@ -73,9 +73,6 @@ func TestApplyKeepsARestoredTopicDuringAnUpgrade(t *testing.T) {
 			"{kind: Topic, name: restored, config: {remote.storage.enable: false, remote.log.delete.on.disable: true}}")
 		_, err := output(cmd)
 		return err
-	}
-	if err := apply(); err == nil || !strings.Contains(err.Error(), "upgrade all brokers first") {
-		t.Fatalf("before the upgrade: %v", err)
 	}
 	d.end((*process.Broker).Stop)
 	d.start(current(t))

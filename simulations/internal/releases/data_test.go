@@ -21,40 +21,39 @@ var (
 
 func TestStoredData(t *testing.T) {
 	t.Parallel()
+	opensStoredData(t, latest, level4Fixtures, 1, 3)
+}
+
+func TestStoredDataOfOlderReleases(t *testing.T) {
+	t.Parallel()
+	opensStoredData(t, level1, level1Fixtures, 1)
+	opensStoredData(t, level2, level2Fixtures, 1, 3)
+	opensStoredData(t, level3, level3Fixtures, 1, 3)
+	opensStoredData(t, level4, level4Fixtures, 1, 3)
+}
+
+func opensStoredData(t *testing.T, number string, fixtures []fixture, sizes ...int) {
 	now := current(t)
 	endings := map[string]func(*process.Broker){"stop": (*process.Broker).Stop, "kill": (*process.Broker).Kill}
-	for _, c := range []struct {
-		commit   string
-		nodes    int
-		fixtures []fixture
-	}{
-		{level1, 1, level1Fixtures}, {level2, 1, level2Fixtures}, {level2, 3, level2Fixtures},
-		{level3, 1, level3Fixtures}, {level3, 3, level3Fixtures},
-		{level4, 1, level4Fixtures}, {level4, 3, level4Fixtures},
-	} {
+	for _, nodes := range sizes {
 		for name, ending := range endings {
-			t.Run(fmt.Sprintf("%s/%d-node/%s", c.commit, c.nodes, name), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s/%d-node/%s", number, nodes, name), func(t *testing.T) {
 				t.Parallel()
-				deploy(t, release(t, c.commit), c.nodes, c.commit).handOver(c.fixtures, ending, now)
+				deploy(t, release(t, number), nodes, number).handOver(fixtures, ending, now)
 			})
 		}
 	}
 }
 
-// Until the feature level is finalised, a release must be able to continue from what the current tree wrote.
+// Until the feature level is finalised, the latest release must be able to continue from what the current tree wrote.
 func TestRollback(t *testing.T) {
 	t.Parallel()
-	for commit, fixtures := range map[string][]fixture{level3: level3Fixtures, level4: level4Fixtures} {
-		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
-			older := release(t, commit)
-			d := deploy(t, older, 3, commit)
-			d.awaitFullISR()
-			d.end((*process.Broker).Stop)
-			d.start(current(t))
-			d.handOver(fixtures, (*process.Broker).Kill, older)
-		})
-	}
+	older := release(t, latest)
+	d := deploy(t, older, 3, latest)
+	d.awaitFullISR()
+	d.end((*process.Broker).Stop)
+	d.start(current(t))
+	d.handOver(level4Fixtures, (*process.Broker).Kill, older)
 }
 
 // handOver stores the fixtures, ends all processes, and verifies the fixtures with another version.

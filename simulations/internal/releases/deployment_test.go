@@ -47,17 +47,17 @@ type deployment struct {
 }
 
 // deploy starts v with the settings that the release supports.
-func deploy(t *testing.T, v version, nodes int, commit string) *deployment {
+func deploy(t *testing.T, v version, nodes int, release string) *deployment {
 	// Compile before the deadline starts: with a cold build cache it takes minutes.
-	if commit != level1 {
+	if release != level1 {
 		v.program(t, "counter")
 	}
 	current(t).program(t, "counter")
-	return deployBrokers(t, v, nodes, commit)
+	return deployBrokers(t, v, nodes, release)
 }
 
 // deployBrokers is deploy for a test without a Streams application.
-func deployBrokers(t *testing.T, v version, nodes int, commit string) *deployment {
+func deployBrokers(t *testing.T, v version, nodes int, release string) *deployment {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
 	d := &deployment{t: t, ctx: ctx, dir: t.TempDir(), nodes: nodes, port: testkit.Ports(t, portsEach)}
@@ -66,12 +66,12 @@ func deployBrokers(t *testing.T, v version, nodes int, commit string) *deploymen
 		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",
 		"sasl.enabled.mechanisms": "SCRAM-SHA-256", "default.replication.factor": fmt.Sprint(nodes),
 	}
-	d.registry = commit != level1 && commit != level2
-	if commit != level1 {
+	d.registry = release != level1 && release != level2
+	if release != level1 {
 		d.settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 		d.settings["super.users"] = "User:ANONYMOUS"
 	}
-	if slices.Contains(commitsFrom(level4), commit) {
+	if release == level4 || release == latest {
 		d.useObjectStores()
 	}
 	d.start(v)

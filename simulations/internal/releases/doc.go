@@ -2,22 +2,19 @@
 // sets these variables; without them the tests skip:
 //
 //	TEST_BINARY      the binary built from the current tree
-//	TROUPE_RELEASES  a directory with <commit>/troupe and <commit>/src for each release
+//	TROUPE_RELEASES  a directory with <version>/troupe and <version>/src for each release
 //	APIDIFF          the binary of testdata/apidiff
 //
-// # Go API
+// # Names
 //
-// TestGoAPI fails on every incompatible change that apidiff reports against the latest release. To accept a new value
-// of a constant, copy apidiff's line to testdata/changed-constants.txt. No other change can be listed there.
+// A name must keep working if the latest release's manual shows it as code. The one exception is a name that the
+// changelog lists under "Removed" for the next release, with its upgrade step.
 //
-// A released type may move to another package of the module if it leaves an alias. It then counts as the same type in
-// every signature, and its exported fields and methods are still compared.
+// TestGoAPI compares the packages that docs/go-api.md supports. A type may move to another package of the module if it
+// leaves an alias. It then counts as the same type in every signature, and its fields and methods are still compared.
 //
-// # Commands, flags, JSON fields, settings, metrics and routes
-//
-// testdata/surface.txt has one fact on each line. TestSurface derives the facts from the product and fails if one is
-// missing that the list has or had in any commit; its first version was recorded from release 97e47132. It also
-// fails on a fact that is not listed yet. This command adds those, and never removes a line:
+// TestSurface derives commands, flags, JSON fields, settings, metrics and routes from the product, and compares them
+// with testdata/surface.txt, which has one fact on each line. Record that file when you make a release:
 //
 //	TROUPE_RECORD=1 make compat
 //
@@ -34,26 +31,11 @@
 //	worker-key        a worker setting outside worker.Settings, whose name must occur in the source
 //
 // Worker keys, routes that are not one string literal, and hidden commands, flags and pages cannot be discovered: add
-// their lines by hand. They are then probed, so a command or flag may be deprecated and left out of the help.
-//
-// # Behaviour
-//
-// The corpus is input that a release accepted. Three tests take it from the release itself:
-//
-//	TestCorpusSettings    the values of broker, topic and group settings in its tests and manual
-//	TestCorpusConnectors  the keys and values of each connector, converter and transform in its manual
-//	TestCorpusCommands    its command transcripts: success, and the output of records and JSON
-//
-// A setting whose refusal corrects a wrong result is listed in testdata/corrected-settings.txt, with that result.
-//
-// TestCorpusScripts runs testdata/corpus/<commit>/*.txtar: environments, tokens, connectors and programs with their
-// results. The format is that of package testscript, with the commands of corpus_scripts_test.go. A script must pass
-// with its release and with the current tree. A line with [today] checks a warning, or selects the earlier of two
-// meanings. Add a script before you change how any input is read, and do not edit one to make it pass.
+// their lines by hand. They are then probed.
 //
 // # Stored data
 //
 // In TestStoredData a release writes data and is stopped or killed. The current binary then starts on the same
 // directories, must return the same data, and must continue from it. Add a fixture for each new kind of stored data.
-// TestRollback goes the other way, from the current binary to the two latest releases.
+// TestRollback goes the other way. `make compat-older` runs the tests whose names end in OlderReleases.
 package releases

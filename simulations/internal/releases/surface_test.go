@@ -1,9 +1,8 @@
 package releases
 
 import (
-	"maps"
 	"os"
-	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +12,7 @@ import (
 
 const (
 	surfaceFile   = "testdata/surface.txt"
-	surfaceHeader = "# This list may only grow. See ../doc.go.\n"
+	surfaceHeader = "# Recorded from the latest release. See ../doc.go.\n"
 )
 
 // facts is a set of lines of the recorded list.
@@ -34,38 +33,62 @@ func (f facts) under(prefix string) (out []string) {
 	return out
 }
 
-func (f facts) without(other facts) string {
-	return strings.Join(slices.DeleteFunc(f.under(""), func(line string) bool { return other[line] }), "\n")
-}
-
 func TestSurface(t *testing.T) {
 	t.Parallel()
-	now, listed := current(t), facts{}
+	promised, listed := readPromise(t), facts{}
 	for _, line := range lines(readFile(t, surfaceFile)) {
 		listed.add(line)
 	}
-	if run(t, exec.Command("git", "rev-parse", "--is-shallow-repository")) != "false\n" {
-		t.Fatal("the history of the list is needed: run git fetch --unshallow")
-	}
-	required := maps.Clone(listed)
-	history := exec.Command("git", "log", "--patch", "--format=", "--no-color", "--full-history", "--", surfaceFile)
-	for _, line := range lines(run(t, history)) {
-		if len(line) > 1 && line[0] == '+' && line[1] != '+' && line[1] != '#' {
-			required.add(line[1:])
-		}
-	}
-	found := surface(t, now, required)
+	found := surface(t, current(t), listed)
 	for _, s := range worker.Settings {
 		found.add("setting worker", s.Name, string(s.Type))
 	}
 	found.addHTTPAPI(t)
-	if removed := required.without(found); removed != "" {
-		t.Fatalf("removed or changed; restore these, and deprecate them instead:\n%s", removed)
+	for _, fact := range listed.under("") {
+		if !found[fact] && promised.covers(factName(fact)) {
+			t.Errorf("the manual of %s shows this, but it is removed or changed: %s", latest, fact)
+		}
 	}
-	if os.Getenv("TROUPE_RECORD") == "1" {
+	if os.Getenv("TROUPE_RECORD") == "1" && !t.Failed() {
 		check(t, os.WriteFile(surfaceFile, []byte(surfaceHeader+strings.Join(found.under(""), "\n")+"\n"), 0o644))
-	} else if added := found.without(listed); added != "" {
-		t.Errorf("not in %s; record these with TROUPE_RECORD=1 make compat:\n%s", surfaceFile, added)
+	}
+}
+
+// factName returns the word by which the manual would show a fact.
+func factName(fact string) string {
+	words := strings.Fields(fact)
+	switch words[0] {
+	case "metric", "declared-metric", "list-flag", "plugin", "worker-key":
+		return words[1]
+	case "setting":
+		return words[2]
+	case "command", "json":
+		return words[len(words)-1]
+	case "flag":
+		return words[slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "--") })]
+	}
+	name := words[0]
+	for _, word := range words {
+		if parts := pathPart.FindAllString(word, -1); strings.ContainsAny(word[:1], "./?") && parts != nil {
+			name = parts[len(parts)-1] // of a route, a query parameter or a JSON field
+		}
+	}
+	return name
+}
+
+var pathPart = regexp.MustCompile(`\w[\w-]*`)
+
+func TestFactName(t *testing.T) {
+	for fact, want := range map[string]string{
+		"flag troupe demo --port integer":                       "--port",
+		"setting broker log.dirs LIST":                          "log.dirs",
+		"api DELETE /groups/{} ?dry_run boolean":                "dry_run",
+		"route broker DELETE /debug/log-level":                  "log-level",
+		"output troupe consume .control.producer_epoch integer": "producer_epoch",
+	} {
+		if got := factName(fact); got != want {
+			t.Errorf("%s: got %q, want %q", fact, got, want)
+		}
 	}
 }
 

@@ -1,31 +1,26 @@
 package releases
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 )
 
+// The release that introduced each feature level.
 const (
-	level1 = "48bb784"
-	level2 = "97e47132"
-	level3 = "3284c55b"
-	level4 = "5ccac8cc"
-	latest = level4
+	level1 = "0.1.0"
+	level2 = "0.2.0"
+	level3 = "0.3.0"
+	level4 = "0.4.0"
+	latest = "0.5.0"
 )
-
-// commitsFrom returns a release and all later ones.
-func commitsFrom(first string) []string {
-	all := []string{level1, level2, level3, level4}
-	return all[slices.Index(all, first):]
-}
 
 // version is a release or the current tree.
 type version struct{ binary, source string }
@@ -34,8 +29,8 @@ const currentSource = "../../.."
 
 func current(t *testing.T) version { return version{variable(t, "TEST_BINARY"), currentSource} }
 
-func release(t *testing.T, commit string) version {
-	dir := filepath.Join(variable(t, "TROUPE_RELEASES"), commit)
+func release(t *testing.T, number string) version {
+	dir := filepath.Join(variable(t, "TROUPE_RELEASES"), number)
 	return version{filepath.Join(dir, "troupe"), filepath.Join(dir, "src")}
 }
 
@@ -70,12 +65,19 @@ func (v version) program(t *testing.T, name string) string {
 
 func (v version) build(name string) (string, error) {
 	build, _ := builds.LoadOrStore([2]string{v.source, name}, sync.OnceValues(func() (string, error) {
-		main, err := filepath.Abs(filepath.Join("testdata", name, "main.go"))
+		text, err := os.ReadFile(filepath.Join("testdata", name, "main.go"))
 		if err != nil {
 			return "", err
 		}
+		if v.source != currentSource { // the constructor that every release has
+			text = bytes.ReplaceAll(text, []byte("streams.NewBuilder("), []byte("streams.New("))
+		}
 		dir, err := os.MkdirTemp(scratch, "")
 		if err != nil {
+			return "", err
+		}
+		main := filepath.Join(dir, "main.go")
+		if err := os.WriteFile(main, text, 0o644); err != nil {
 			return "", err
 		}
 		binary := filepath.Join(dir, name)

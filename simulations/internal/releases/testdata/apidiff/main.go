@@ -1,6 +1,6 @@
 // Command apidiff prints the incompatible changes between the modules in two directories:
 //
-//	apidiff OLD NEW
+//	apidiff OLD NEW PACKAGE...
 //
 // It is golang.org/x/exp/cmd/apidiff -m -incompatible, except that it follows aliases into other packages of the
 // module. It has its own go.mod to keep its dependencies out of the product's.
@@ -21,12 +21,12 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 3 {
-		log.Fatal("usage: apidiff OLD NEW")
+	if len(os.Args) < 4 {
+		log.Fatal("usage: apidiff OLD NEW PACKAGE...")
 	}
 	// With the flags of the Makefile, the packages of a release are already in the build cache.
-	old, errOld := load(os.Args[1], "-gcflags=./...=-l -dwarf=false")
-	now, errNow := load(os.Args[2])
+	old, errOld := load(os.Args[1], os.Args[3:], "-gcflags=./...=-l -dwarf=false")
+	now, errNow := load(os.Args[2], os.Args[3:])
 	if err := errors.Join(errOld, errNow); err != nil {
 		log.Fatal(err)
 	}
@@ -36,10 +36,10 @@ func main() {
 	}
 }
 
-// load returns the importable packages of a module, sorted. They share one object for each type.
-func load(dir string, buildFlags ...string) (*apidiff.Module, error) {
+// load returns the importable packages that match the patterns, sorted. They share one object for each type.
+func load(dir string, patterns []string, buildFlags ...string) (*apidiff.Module, error) {
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedModule
-	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, BuildFlags: buildFlags}, "./...")
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, BuildFlags: buildFlags}, patterns...)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	b := streams.New("counter") //nolint:staticcheck // this program is also built with earlier releases
+	b := streams.NewBuilder("counter")
 	visits := streams.From(b, streams.Topic[string, string]{Name: "visits"})
 	counts := streams.Count(streams.GroupBy(visits, func(_, page string) string { return page }), "counts")
 	// A static member of a classic group replaces its killed predecessor without waiting for the session timeout.
