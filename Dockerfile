@@ -7,7 +7,7 @@
 # Configure the broker with environment variables (docs/containers.md). Without advertised.listeners, it advertises
 # the container's own address.
 FROM golang:1.27 AS build
-ARG VERSION=0.1.0-dev
+ARG VERSION=0.6.0
 ARG COMMIT=unknown
 WORKDIR /src
 COPY go.mod go.sum ./
