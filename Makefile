@@ -1,7 +1,7 @@
 # `make help` lists the targets.
 
 GO      ?= go
-VERSION ?= 0.1.0-dev
+VERSION ?= $(shell sed -n 's/^\tVersion = "\(.*\)"$$/\1/p' cmd/internal/shell/version.go)
 COMMIT  := $(shell git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)
 # noconnect leaves Connect out of the binary
@@ -23,9 +23,11 @@ CACHE    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/troupe-suites
 GOLANGCI := $(CACHE)/tools/v2.16.0/bin/golangci-lint
 APISRC   := simulations/internal/releases/testdata/apidiff
 APIDIFF  := $(CACHE)/tools/apidiff-$(firstword $(shell cat $(APISRC)/* | cksum))/apidiff
-RELEASES := $(foreach commit,48bb784 97e47132 3284c55b 5ccac8cc,$(CACHE)/releases/$(commit)/troupe)
-# The first release has no clusters, and so no rolling upgrade.
-CLUSTERED := $(filter-out $(firstword $(RELEASES)),$(RELEASES))
+RELEASE  := 0.5.0
+PREVIOUS := $(CACHE)/releases/$(RELEASE)/troupe
+OLDER    := $(foreach version,0.1.0 0.2.0 0.3.0 0.4.0,$(CACHE)/releases/$(version)/troupe)
+# The commit of a version, from the table in the manual.
+commit-of = $(shell awk -F ' *[|] *' '$$2 == "$1" { print $$3 }' docs/upgrades.md)
 
 # `go test` with a report of the skips. TOTALS names a file that collects the failures and summary lines.
 TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
@@ -35,16 +37,20 @@ PARALLEL  ?= 8
 TESTFLAGS := -vet=off -count=1 -timeout 30m -p $(JOBS) -exec 'env -u GOGC'
 # No -exec here: it disables Go's result cache.
 UNITFLAGS := -vet=off -timeout 30m -p $(JOBS) -parallel $(PARALLEL)
-# Outside CI, `make test` reuses the results of unchanged packages unless COUNT=1, and randomized tests try fewer
-# seeds unless SHORT is empty. RAPID_SEED is not part of the cache key, so only its default is cached.
+# Outside CI, `make test` reuses the results of unchanged packages unless COUNT=1. RAPID_SEED is not part of the cache
+# key, so only its default is cached.
 COUNT     ?= $(if $(CI)$(filter-out 1,$(RAPID_SEED)),1)
-SHORT     ?= $(if $(CI),,1)
 # It also keeps the linked test binaries, unless LINKED is empty.
 LINKED    ?= $(if $(CI),,bin/tests)
 LINKFLAGS  = $(if $(LINKED),-toolexec '"$(CURDIR)/.ci/link-cache" "$(abspath $(LINKED))"')
-# The tests that start other processes or simulate whole clusters belong to test-full. The slowest come first.
-INTEGRATION := $(addprefix ./simulations/,compat/connect compat/pipelines compat/console)
-INTEGRATION += $(addprefix ./simulations/,chaos/... compat/... process wire)
+# The tests that start other processes, in the parts of release-check.
+CONNECTED   := $(addprefix ./simulations/compat/,connect pipelines)
+TABLES      := ./simulations/compat/iceberg
+CONSOLE     := ./simulations/compat/console
+FAULTS      := $(addprefix ./simulations/,chaos/... process wire)
+CLIENTS      = $(filter-out $(shell $(GO) list -find $(CONNECTED) $(TABLES) $(CONSOLE)), \
+	$(shell $(GO) list -find ./simulations/compat/...))
+INTEGRATION := ./simulations/compat/... $(FAULTS)
 SIMULATED   := ./simulations/scenarios
 COMPAT      := ./simulations/internal/releases
 DEPLOY      := ./simulations/internal/deploy
@@ -59,13 +65,14 @@ RACEFLAGS := -race -tags invariants
 ARCHES  ?= amd64 arm64
 MAC_ARCHES ?= $(filter amd64 arm64,$(ARCHES))
 BUILT   := $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
-NFPM    ?= $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+# Later versions need go.digitalxero.dev/go-msix, which not every module proxy serves.
+NFPM    ?= $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 
-# simulator seeds of `make sim` and of `make test-full`
+# simulator seeds of `make sim` and of `make release-check`
 SEEDS     ?= 2000
 TESTSEEDS ?= 200
 SCENARIO  ?= all
-# further seeds of the scenario combined in `make test-full`
+# further seeds of the scenario combined in `make release-check`
 COMBINED  ?= 300
 # A scenario that has not had all the events of its list after this many more seeds fails the run.
 SIMFLAGS  := --again 10 --cover 1000
@@ -81,11 +88,12 @@ UNWATCHED := actors/streams/disk cmd/example
 # These start no goroutines themselves, and have long property tests.
 UNWATCHED += actors/record cluster/raft cluster/placement cluster/controller partition/compaction
 UNWATCHED += transport/schemaregistry/state
-# These run whole brokers, as cmd/node does, and would take CI past its time limit. It runs them without the detector.
-RACE_BY_HAND := cmd/cli cmd/internal/service/restore
-UNWATCHED += $(if $(CI),$(RACE_BY_HAND))
 LAYERS    := ./actors/... ./partition/... ./cluster/... ./group/... ./transport/... ./cmd/...
-RACE      ?= $(filter-out $(addprefix %/,$(UNWATCHED)),$(shell .ci/concurrent $(LAYERS)))
+watched    = $(filter-out $(addprefix %/,$(UNWATCHED)),$(shell .ci/concurrent $1))
+# The core is what a record passes on its way to the disk and back: the runtime, logs, coordinators and connections.
+CORE      := ./actors ./actors/buffer ./actors/env/osenv ./partition/... ./cluster ./group ./transport/kafka
+CORE      += ./transport/peer
+RACE      ?= $(call watched,$(CORE))
 
 # requests of `make hostile`
 HOSTILE   ?= 1000000
@@ -97,14 +105,18 @@ VULNDB    ?= https://vuln.go.dev
 SUITES    ?= java,java-apps,franz-go,franz-go-chaos,kcat,librdkafka,librdkafka-idempotent,librdkafka-consumer,librdkafka-noautocreate,librdkafka-sockem,readers,answers
 OUT       ?= bin/suites
 
-.PHONY: help build run test test-full unit integration race lint compat tidy sim fuzz mutations chaos balance hostile
-.PHONY: prebuild suites quick bench side-by-side monitoring vulnerabilities sbom notices dist dist-one clean bin/troupe
-.PHONY: test-servers test-simulator scenarios sim-combined checking-simulator
+# What release-check adds to .ci/run.
+RELEASE_PARTS := test-long race-rest simulator faults clients connectors tables compat-older package-check soak-short
+
+.PHONY: test lint race seeds compat smoke console-check $(RELEASE_PARTS)
+.PHONY: help build run release-check install-all tidy sim fuzz mutations chaos balance
+.PHONY: hostile suites quick bench side-by-side monitoring vulnerabilities sbom notices dist dist-one clean bin/troupe
+.PHONY: scenarios sim-combined checking-simulator
 # Each test target uses every CPU.
 .NOTPARALLEL:
 
 help:  ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: bin/troupe  ## bin/troupe and bin/simulate
 	$(FASTGO) build -o bin/simulate ./cmd/simulate  # without a version: the same bytes from the same code
@@ -149,43 +161,72 @@ run: bin/troupe  ## a broker on localhost:9092
 	bin/troupe dev
 
 test:  ## the tests that need only Go
-	@echo 'skipped: simulated clusters, broker processes, PostgreSQL, MariaDB, kcat, Java, Chromium: run by make test-full'
-	@printf '    %s\n' $(SIMULATED) $(INTEGRATION)
-	@echo 'skipped: needs the earlier releases: run by make compat'
-	@printf '    %s\n' $(COMPAT)
-	@echo 'skipped: needs Helm, Kubernetes and docker-compose: run by make deploy-test'
-	@printf '    %s\n' $(DEPLOY)
-	@$(if $(SHORT),echo 'randomized tests try fewer seeds than in CI: make test SHORT= tries all')
-	@$(TESTRUN) -- $(UNITFLAGS) $(LINKFLAGS) $(if $(COUNT),-count=$(COUNT)) $(if $(SHORT),-short) $(UNIT)
+	@echo 'not run: simulated clusters, broker processes, databases, Java, Chromium, earlier releases: make release-check'
+	@printf '    %s\n' $(SIMULATED) $(INTEGRATION) $(COMPAT)
+	@echo 'not run: the Helm chart and the compose file: make deploy-test'
+	@echo 'randomized tests try fewer seeds than in make test-long'
+	@$(TESTRUN) -- $(UNITFLAGS) $(LINKFLAGS) $(if $(COUNT),-count=$(COUNT)) -short $(UNIT)
 
-unit: test
-
-test-full: test-servers test-simulator  ## the rest: simulator seeds, other clients, race detector, databases
-
-# The first half uses ports and real time. The second needs only the CPU, so CI runs it beside the first.
-test-servers: SUITES = java
-test-servers: integration quick suites race
-test-simulator: SEEDS = $(TESTSEEDS)
-test-simulator: scenarios sim sim-combined
-
-scenarios:  ## the simulator's own tests, its regression seeds, and the seeds that kill its mutations
-	$(TESTRUN) -- $(TESTFLAGS) -timeout 2h -tags $(SIMTAGS) $(SIMULATED)
-
-integration: bin/troupe $(CLUSTERED)  ## broker processes, databases, other clients, rolling upgrade
-	OLDER='$(CLUSTERED)' $(TESTRUN) -full -- $(TESTFLAGS) \
-		$(filter-out %/console,$(shell $(GO) list $(INTEGRATION)))
-	$(TESTRUN) -full -- $(TESTFLAGS) ./simulations/compat/console  # alone, because the browser uses every CPU
-	$(TESTRUN) -full -- $(TESTFLAGS) -tags noconnect -run Noconnect ./cmd/cli
-	if [ $$(id -u) = 0 ]; then DEPLOY_TEST=1 $(TESTRUN) -full -- $(TESTFLAGS) -run Testcontainers $(DEPLOY); \
-	else echo 'skipped: the replays of Testcontainers need root'; fi
-
-race:  ## tests under the race detector, with the assertions that are too expensive for production
-	@$(if $(CI),echo 'skipped: the race detector on $(RACE_BY_HAND): run by make race outside CI')
+race:  ## the core under the race detector, with the assertions that are too expensive for production
 	@$(TESTRUN) -full -- $(UNITFLAGS) -count=1 -short $(RACEFLAGS) $(RACE)
 
-# Compiles what compat and race need. CI does it at low priority while other tests wait for their servers.
-prebuild: $(APIDIFF) $(firstword $(RELEASES))
-	@CGO_ENABLED=1 $(FASTGO) list -export -test -deps $(RACEFLAGS) $(RACE) >/dev/null
+seeds:  ## the simulator's regression seeds
+	$(TESTRUN) -only 'TestSeedsThatFoundSomething TestSameSeedSameHash' -- $(TESTFLAGS) -tags $(SIMTAGS) $(SIMULATED)
+
+# A sample of the parts of release-check.
+SMOKE := TestKillNineOfAnyNodeLosesNothing TestObjectStoreOnMinIO TestTieredStorageOnMinIO
+SMOKE += TestEachChangeOfPostgresCountsOnce TestTheManualPutsATableOnATopic
+smoke: bin/troupe  ## real processes with kills, PostgreSQL, MinIO, and the Java client in Kafka's tools
+	$(TESTRUN) -full -only '$(SMOKE)' -- $(TESTFLAGS) \
+		./simulations/compat/connect ./simulations/chaos ./simulations/process
+	$(GO) run ./simulations/compat/suite -suite java -out $(OUT) -troupe bin/troupe
+
+console-check: bin/troupe  ## the console's browser tests
+	$(TESTRUN) -full -- $(TESTFLAGS) $(CONSOLE)
+
+release-check:  ## .ci/run, then each target that is marked as a part; needs root
+	.ci/run install-all $(RELEASE_PARTS)
+
+install-all:
+	.ci/install --all
+
+test-long:  ## part: the tests of `make test` with all seeds, and the large ones
+	@$(TESTRUN) -full -- $(UNITFLAGS) -count=1 $(UNIT)
+
+race-rest: RACE = $(filter-out $(call watched,$(CORE)),$(call watched,$(LAYERS)))
+race-rest:  ## part: the race detector outside the core
+	@$(TESTRUN) -full -- $(UNITFLAGS) -count=1 -short $(RACEFLAGS) $(RACE)
+
+simulator: SEEDS = $(TESTSEEDS)
+simulator: scenarios sim sim-combined  ## part: the simulator's own tests, its mutations, and a search of seeds
+
+scenarios:
+	$(TESTRUN) -- $(TESTFLAGS) -timeout 2h -tags $(SIMTAGS) $(SIMULATED)
+
+faults: bin/troupe $(PREVIOUS)  ## part: broker processes under kills and faults of disks, networks and object stores
+	OLDER='$(PREVIOUS)' $(TESTRUN) -full -- $(TESTFLAGS) $(FAULTS)
+
+clients: SUITES = java
+clients: bin/troupe quick suites  ## part: other clients, comparisons with Apache Kafka, migration and the manual
+	$(TESTRUN) -full -- $(TESTFLAGS) $(CLIENTS)
+
+connectors: bin/troupe  ## part: Connect with databases and object stores, and the build without it
+	$(TESTRUN) -full -- $(TESTFLAGS) $(CONNECTED)
+	$(TESTRUN) -full -- $(TESTFLAGS) -tags noconnect -run Noconnect ./cmd/cli
+
+tables: bin/troupe  ## part: Iceberg tables with PyIceberg, DuckDB, Spark and REST catalogs
+	$(TESTRUN) -full -- $(TESTFLAGS) $(TABLES)
+
+compat-older: bin/troupe $(OLDER)  ## part: the stored data of releases before the latest
+	TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) -run 'OlderReleases$$' $(COMPAT)
+
+package-check: bin/troupe  ## part: installs the deb and runs it; replays the start-up of Testcontainers
+	$(MAKE) --no-print-directory dist ARCHES=$$($(GO) env GOARCH) MAC_ARCHES=
+	.ci/package-check dist/troupe_*.deb $(VERSION)
+	DEPLOY_TEST=1 $(TESTRUN) -full -- $(TESTFLAGS) -run Testcontainers $(DEPLOY)
+
+soak-short: SOAKTIME = 3m
+soak-short: soak  ## part: three minutes of the soak test
 
 lint: $(GOLANGCI)  ## go vet on all files; golangci-lint, Ruff, Biome and tsc on those added after 97e47132
 	.ci/lint-width
@@ -206,8 +247,9 @@ console-test: bin/troupe  ## the console's browser tests (AREA=topics); e2e/run.
 console-bench: AREA = lists
 console-bench: console-test  ## load time of the console's lists with 2,000 topics and 2,000 groups
 
-compat: bin/troupe $(APIDIFF) $(RELEASES)  ## programs and data of earlier releases still work
-	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) $(COMPAT)
+compat: bin/troupe $(APIDIFF) $(PREVIOUS)  ## the latest release's documented names and data, and a rolling upgrade
+	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) -skip 'OlderReleases$$' $(COMPAT)
+	OLDER='$(PREVIOUS)' $(TESTRUN) -only TestClientsDoNotNoticeAnUpgrade -- $(TESTFLAGS) ./simulations/chaos
 
 KUBETOOLS := kubernetes-helm=4.2.0 kubernetes-server=1.34.3 etcd=3.4.16 docker-compose=5.5.1
 KUBEDIR   := $(CACHE)/tools/deploy-$(firstword $(shell echo $(KUBETOOLS) | cksum))
@@ -226,10 +268,14 @@ $(CACHE)/tools/v%/bin/golangci-lint:
 $(CACHE)/tools/%/apidiff:
 	GOBIN=$(@D) $(FASTGO) install -C $(APISRC) .
 
+define unpack-release
+@git cat-file -e '$(call commit-of,$*)' || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
+mkdir -p $(@D)/src && git archive $(call commit-of,$*) | tar -x -C $(@D)/src
+endef
+
 # A release compiles faster without inlining.
 $(CACHE)/releases/%/troupe:
-	@git cat-file -e $* || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
-	mkdir -p $(@D)/src && git archive $* | tar -x -C $(@D)/src
+	$(unpack-release)
 	$(FASTGO) build -C $(@D)/src -gcflags './...=-l -dwarf=false' -ldflags '-s -w' -o $@ ./cmd/troupe
 
 mutations:  ## mutation testing of the simulator and of Connect's workers
@@ -240,11 +286,11 @@ chaos: bin/troupe  ## long runs of kills and network faults against real process
 	CHAOS_KILLS=100 CLUSTER_KILLS=30 CONTROLLER_KILLS=30 SCHEMA_KILLS=50 NETWORK_SPAN=30m \
 		TEST_BINARY='$(CURDIR)/bin/troupe' $(GO) test -count=1 -timeout 3h -p 1 -v ./simulations/chaos/...
 
-# The run begins on the last release. With SOAKBINARY=$(lastword $(RELEASES)) SOAKFROM=, it stays on that.
+# The run begins on the last release. With SOAKBINARY=$(PREVIOUS) SOAKFROM=, it stays on that.
 SOAKTIME   ?= 45m
 SEED       ?= 1
 SOAKBINARY ?= bin/troupe
-SOAKFROM   ?= $(lastword $(RELEASES))
+SOAKFROM   ?= $(PREVIOUS)
 .PHONY: soak
 soak: bin/troupe $(SOAKFROM)  ## every feature on, under runbooks and faults; needs root (SOAKTIME=45m SEED=1 STEPS=a,b)
 	$(FASTGO) build -o bin/soak ./simulations/chaos/soak
@@ -282,8 +328,8 @@ sim-combined: checking-simulator
 checking-simulator:
 	$(FASTGO) build -tags $(SIMTAGS) -o bin/simulate ./cmd/simulate
 
-# The benchmarks compare with this release. Unlike RELEASES, it is built with the flags of bin/troupe.
-BENCH_RELEASE  := 5ccac8cc
+# The benchmarks compare with this release. Unlike PREVIOUS, it is built with the flags of bin/troupe.
+BENCH_RELEASE  ?= $(RELEASE)
 BENCH_BASELINE ?= $(CACHE)/optimised/$(BENCH_RELEASE)/troupe
 # further flags, such as -rows realistic
 BENCHFLAGS     ?=
@@ -314,9 +360,8 @@ bench-sick: bin/troupe  ## clients during a hung disk, a slow disk and a wrong M
 	$(GO) run ./simulations/internal/sickbench -troupe bin/troupe -jar-cache $(CACHE)/java $(BENCHFLAGS)
 
 $(CACHE)/optimised/%/troupe:
-	@git cat-file -e $* || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
-	mkdir -p $(@D)/src && git archive $* | tar -x -C $(@D)/src
-	$(FASTGO) build -C $(@D)/src -tags '$(TAGS)' -ldflags '-s -w -X main.commit=$*' -o $@ ./cmd/troupe
+	$(unpack-release)
+	$(FASTGO) build -C $(@D)/src -tags '$(TAGS)' -ldflags '-s -w -X main.version=$* -X main.commit=$(call commit-of,$*)' -o $@ ./cmd/troupe
 
 hostile:  ## damaged requests of every kind to both kinds of listeners (HOSTILE=1000000)
 	HOSTILE=$(HOSTILE) $(GO) test -count=1 -timeout 90m -run TestHostilePeers -v ./simulations/compat
@@ -324,7 +369,7 @@ hostile:  ## damaged requests of every kind to both kinds of listeners (HOSTILE=
 suites: bin/troupe  ## test suites of other projects, compared with the lists of what passes (SUITES=a,b OUT=dir)
 	$(GO) run ./simulations/compat/suite -suite $(SUITES) -out $(OUT) -troupe bin/troupe
 
-monitoring:  ## the alerts and dashboards of docs/monitoring, evaluated by promtool; part of integration
+monitoring:  ## the alerts and dashboards of docs/monitoring, evaluated by promtool; part of clients
 	$(TESTRUN) -full -- $(TESTFLAGS) ./simulations/compat/monitoring
 
 vulnerabilities: bin/troupe  ## what is known against the libraries and the Go in bin/troupe (VULNDB=url)

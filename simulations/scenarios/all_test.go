@@ -2,7 +2,7 @@ package scenarios
 
 import "testing"
 
-func TestSeedsOfCICoverEveryScenarioAndAreMostlyMultiNode(t *testing.T) {
+func TestSeedsOfTheReleaseCheckCoverEveryScenarioAndAreMostlyMultiNode(t *testing.T) {
 	const seeds = 200 // TESTSEEDS in the Makefile
 	runs := map[string]int{}
 	for seed := uint64(1); seed <= seeds; seed++ {

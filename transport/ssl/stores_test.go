@@ -90,7 +90,7 @@ func TestStoresAreRead(t *testing.T) {
 func TestStoresOfKeytoolAreRead(t *testing.T) {
 	keytool, err := exec.LookPath("keytool")
 	if err != nil {
-		t.Skip("needs keytool: run by make test-full")
+		t.Skip("needs keytool: run by make test-long")
 	}
 	dir := t.TempDir()
 	run := func(args ...string) string {

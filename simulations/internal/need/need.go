@@ -20,7 +20,7 @@ import (
 const (
 	// LevelVariable is set by the test runner. With plain `go test` it is unset, and tests use what is installed.
 	LevelVariable = "TEST_LEVEL"
-	// Full is the level of `make test-full`.
+	// Full is the level of the targets that may use more than Go.
 	Full = "full"
 )
 
@@ -53,7 +53,7 @@ func Installed(t testing.TB, path string) string {
 	t.Helper()
 	path = filepath.Join(cmp.Or(os.Getenv("TROUPE_SERVERS"), "/var/tmp/troupe-servers"), path)
 	if _, err := os.Stat(path); err != nil {
-		t.Skipf("%s is not installed: run .ci/install", path)
+		t.Skipf("%s is not installed: run .ci/install --all", path)
 	}
 	return path
 }
@@ -106,7 +106,7 @@ func AvroJars(t testing.TB) string {
 func Java(t testing.TB) {
 	t.Helper()
 	if os.Getenv(LevelVariable) != Full {
-		t.Skip("needs Java and Apache Kafka's jars: run make integration")
+		t.Skip("needs Java and Apache Kafka's jars: run make release-check")
 	}
 	Programs(t, "java", "javac", "mvn")
 }
@@ -155,7 +155,7 @@ func EachRelease(t *testing.T, test func(t *testing.T, binary string)) {
 	t.Helper()
 	older := strings.Fields(os.Getenv("OLDER"))
 	if len(older) == 0 {
-		t.Skip("needs earlier releases: run make integration")
+		t.Skip("needs the latest release: run make faults")
 	}
 	for _, binary := range older {
 		t.Run(filepath.Base(filepath.Dir(binary)), func(t *testing.T) { test(t, binary) })

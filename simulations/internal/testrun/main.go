@@ -1,6 +1,6 @@
 // Command testrun runs `go test` and reports what was skipped and why. Run it in the root of the repository:
 //
-//	testrun [-full] [-totals FILE] -- [flags of go test] [packages]
+//	testrun [-full] [-only 'TEST...'] [-totals FILE] -- [flags of go test] [packages]
 //
 // With -full the tests may use more than Go (see package need). With CI=true a skip fails the run, unless
 // .ci/allowed-skips lists the test.
@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 )
@@ -22,9 +23,10 @@ const allowlistFile = ".ci/allowed-skips"
 
 func main() {
 	full := flag.Bool("full", false, "let the tests download and run Java programs")
+	only := flag.String("only", "", "run only these `tests`, separated by spaces, and fail unless each of them passes")
 	totals := flag.String("totals", "", "append the failures and the summary line to this `file`")
 	flag.Parse()
-	failed, err := run(*full, *totals, flag.Args())
+	failed, err := run(*full, strings.Fields(*only), *totals, flag.Args())
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testrun:", err)
 	}
@@ -33,7 +35,7 @@ func main() {
 	}
 }
 
-func run(full bool, totals string, args []string) (failed bool, err error) {
+func run(full bool, only []string, totals string, args []string) (failed bool, err error) {
 	allowlist, err := os.ReadFile(allowlistFile)
 	if err != nil {
 		return false, err
@@ -47,6 +49,10 @@ func run(full bool, totals string, args []string) (failed bool, err error) {
 		level = need.Full
 	}
 	r := newReport(os.Stdout, policy)
+	if len(only) > 0 {
+		r.expected = slices.Clone(only)
+		args = append([]string{"-run", "^(" + strings.Join(only, "|") + ")$"}, args...)
+	}
 	if err := goTest(r, level, args); err != nil {
 		return false, err
 	}

@@ -32,6 +32,8 @@ type report struct {
 	failed  []string
 	causes  map[string]string   // excerpts of the output, by entry of failed
 	skipped map[string][]testID // by reason
+
+	expected []string // the tests that must still pass, so that a renamed one is not left out silently
 }
 
 func newReport(out io.Writer, policy skipPolicy) *report {
@@ -77,6 +79,7 @@ func (r *report) endTest(id testID, e event) {
 	switch e.Action {
 	case "pass":
 		r.passed++
+		r.expected = slices.DeleteFunc(r.expected, func(name string) bool { return name == id.name })
 		if e.Elapsed >= slowSeconds && !strings.Contains(id.name, "/") {
 			r.printf("slow  %s %.0fs\n", id, e.Elapsed)
 		}
@@ -145,6 +148,9 @@ func (r *report) finish() string {
 			r.printf("    %s\n", id)
 			skipped++
 		}
+	}
+	for _, name := range r.expected {
+		r.failed = append(r.failed, name+" did not pass")
 	}
 	if r.passed+len(r.failed) == 0 {
 		r.failed = append(r.failed, "no test ran")

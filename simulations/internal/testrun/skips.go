@@ -6,7 +6,7 @@ import (
 )
 
 // deferredMark ends the reason of a skip that leaves a test to the full level.
-const deferredMark = "run by make test-full"
+const deferredMark = "run by make test-long"
 
 // testID names a test or subtest. pkg is relative to the module.
 type testID struct{ pkg, name string }
@@ -22,7 +22,7 @@ func (id testID) within(parent testID) bool {
 type skipPolicy struct {
 	strict  bool
 	allowed []testID
-	full    bool // this run is part of make test-full
+	full    bool // the tests may use more than Go
 }
 
 func (p skipPolicy) permits(id testID, reason string) bool {

@@ -61,3 +61,13 @@ func TestFailuresAreListedWithTheirCause(t *testing.T) {
 		}
 	}
 }
+
+func TestAnExpectedTestThatDoesNotRunFails(t *testing.T) {
+	r := newReport(new(strings.Builder), skipPolicy{})
+	r.expected = []string{"TestKept", "TestRenamed"}
+	r.add(event{Action: "pass", Package: "p", Test: "TestKept"})
+	r.finish()
+	if !slices.Equal(r.failed, []string{"TestRenamed did not pass"}) {
+		t.Errorf("failures: %q", r.failed)
+	}
+}
