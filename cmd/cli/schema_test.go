@@ -12,8 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"

@@ -3,8 +3,7 @@ package schemaregistry
 import (
 	"cmp"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/schema"

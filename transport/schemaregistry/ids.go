@@ -4,8 +4,7 @@ import (
 	"iter"
 	"slices"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/troupe-broker/troupe/transport/schemaregistry/state"
 )

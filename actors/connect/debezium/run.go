@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -84,7 +83,8 @@ func NewRun(task connect.SourceTask, log Log) (r *Run, err error) {
 // contextHeaders say who wrote a record. Source: ConnectHeaders of Debezium.
 func contextHeaders(task connect.SourceTask, connectorName string) (headers []connect.Header) {
 	for _, h := range [][2]string{
-		{"connectorLogicalName", task.Config.Text("topic.prefix")}, {"taskId", strconv.Itoa(task.ID)}, {"connectorName", connectorName}, {"runId", uuid.Must(uuid.NewV7()).String()},
+		{"connectorLogicalName", task.Config.Text("topic.prefix")}, {"taskId", strconv.Itoa(task.ID)},
+		{"connectorName", connectorName}, {"runId", uuid.NewV7().String()},
 	} {
 		headers = append(headers, connect.Header{Key: "__debezium.context." + h[0], Value: connect.Data{Schema: connect.StringSchema, Value: h[1]}})
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/shopspring/decimal"
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
@@ -110,7 +110,8 @@ func (c *column) text(s string) string {
 	}
 	switch c.kind {
 	case "uuid":
-		id, _ := uuid.FromBytes([]byte(s))
+		var id uuid.UUID
+		copy(id[:], s)
 		return id.String()
 	case "inet4", "inet6":
 		address, _ := netip.AddrFromSlice([]byte(s))

@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/go-mysql-org/go-mysql/replication"
-	"github.com/google/uuid"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
@@ -116,7 +116,8 @@ func (s *source) apply(ctx context.Context, e event) (err error) {
 
 // identify takes the first event of a transaction of MySQL.
 func (s *source) identify(m *replication.GTIDEvent) {
-	if id, err := uuid.FromBytes(m.SID); err == nil && m.GNO != 0 {
+	if len(m.SID) == len(uuid.UUID{}) && m.GNO != 0 {
+		id := uuid.UUID(m.SID)
 		s.from.gtid = fmt.Sprintf("%s:%d", strings.TrimSuffix(id.String()+":"+m.Tag.String(), ":"), m.GNO)
 	}
 	if s.from.committed = m.OriginalCommitTimestamp != 0; s.from.committed {

@@ -5,8 +5,7 @@ import (
 	"math"
 	"reflect"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"

@@ -3,8 +3,8 @@ package registry
 import (
 	"slices"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/connect"

@@ -11,8 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // scalar is a format with one value. Numbers are big-endian, as Kafka's serializers write them.

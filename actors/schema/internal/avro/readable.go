@@ -4,8 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // debeziumTimes maps the connect.name of Debezium's temporal types to the logical type of the same meaning.

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
 )
 
 const sampleSizeMax = 64 << 10
@@ -41,7 +39,7 @@ func (w *sampler) value(n *node, name string) {
 	case family != "":
 		w.quoted(sampleTimes[family])
 	case n.logical == "uuid":
-		w.quoted(uuid.NewSHA1(uuid.Nil, []byte(name)).String())
+		w.quoted("00000000-0000-4000-8000-000000000000")
 	case n.logical == "decimal":
 		w.token(strings.TrimSuffix("0."+strings.Repeat("0", min(n.scale, 20)), "."))
 	case n.kind == kindBoolean:

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // expansionMax bounds the bytes that names add to JSON, and that defaults add to a payload.

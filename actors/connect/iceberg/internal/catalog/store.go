@@ -11,8 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/invariant"
@@ -174,7 +173,7 @@ func (s *Store) announce(ctx context.Context, name Name, number int) error {
 
 // Create implements Catalog.
 func (s *Store) Create(ctx context.Context, name Name, schema format.Schema, properties map[string]string) error {
-	m := format.NewMetadata(uuid.NewString(), s.location(name), schema, properties, time.Now().UnixMilli())
+	m := format.NewMetadata(uuid.New().String(), s.location(name), schema, properties, time.Now().UnixMilli())
 	if _, err := s.write(ctx, name, 1, m); !errors.Is(err, ErrConflict) {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/tidwall/gjson"
 	"github.com/twmb/avro"
 
@@ -315,8 +315,10 @@ func avroLeaf(n *avro.SchemaNode) (s *Shape, _ error) {
 		s.Unit = fmt.Sprint("decimal of scale ", n.Scale)
 	case "fixed uuid":
 		s = scalar(format.String, func(b []byte) (any, error) {
-			id, err := uuid.FromBytes(b)
-			return id.String(), err
+			if len(b) != len(uuid.UUID{}) {
+				return nil, fmt.Errorf("a UUID has 16 bytes, not %d", len(b))
+			}
+			return uuid.UUID(b).String(), nil
 		})
 	default:
 		name, _ := n.Props["connect.name"].(string)
