@@ -2,6 +2,12 @@
 
 package cli
 
-import "github.com/troupe-broker/troupe/cmd/internal/connect"
+import (
+	"github.com/spf13/cobra"
 
-var connectCommand = connect.Command
+	"github.com/troupe-broker/troupe/cmd/internal/connect"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+)
+
+func connectCommand(a *shell.App) *cobra.Command { return server.RunsWorker(a, connect.Command(a)) }

@@ -84,15 +84,17 @@ func addCommands(root *cobra.Command, a *shell.App) {
 	}
 	secure.AddCommand(server.SecurityCheck(a))
 
-	add("data", "Work with records and topics (any Kafka):", records.Produce(a), records.Consume(a), topic.Command(a))
+	add("data", "Work with records and topics (any Kafka):", records.Produce(a), records.Consume(a),
+		topic.Command(a, backup.TopicRestore(a)))
 	add("server", "Run a broker (troupe only):", server.Dev(a), server.Start(a), demo.Command(a), server.Healthcheck())
 	add("groups", "Manage consumers and transactions (any Kafka):",
 		group.Command(a), records.Peek(a), group.Share(a), group.Streams(a), group.Txn(a))
 	add("cluster", "Manage a cluster (any Kafka):",
-		cluster.Command(a), configcmd.Command(a), server.Console(a), apply.Apply(a), apply.Diff(a), apply.Export(a))
+		cluster.Command(a, server.ClusterRecover(a)), configcmd.Command(a), server.Console(a),
+		apply.Apply(a), apply.Diff(a), apply.Export(a))
 	add("pipelines", "Build data pipelines (any Kafka):", connectCommand(a), mirrorcmd.Command(a), schema.Command(a))
 	add("access", "Control access (any Kafka):", security.User(a), security.ACL(a), security.Quota(a))
-	add("secure", "Secure a cluster (troupe only):", security.Role(a), security.Audit(a), security.Cert(a), secure)
+	add("secure", "Secure a cluster (troupe only):", security.Role(a), security.Audit(a), server.Cert(a), secure)
 	add("migrate", "Migrate (from Kafka to troupe):", migratecmd.Command(a), adoption.Adopt(a))
 	add("backup", "Back up and restore (troupe only):", backup.Command(a, server.StoreSettings), server.Restore(a))
 	add("diagnose", "Diagnose and measure (any Kafka):",

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/internal/plugins"
 	"github.com/troupe-broker/troupe/cmd/internal/profile"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -39,7 +39,7 @@ func warnOfSecrets(a *shell.App, cmd *cobra.Command, args []string) {
 // warnOfConnectPairs looks through KEY=VALUE of a connector or a worker.
 func warnOfConnectPairs(a *shell.App, pairs []string) {
 	for _, pair := range pairs {
-		if name, value, _ := strings.Cut(pair, "="); rest.Shown(server.Plugins(a), name, value) != value {
+		if name, value, _ := strings.Cut(pair, "="); rest.Shown(plugins.All(a), name, value) != value {
 			a.Say("%s is visible to other users in the process list; use a file, or a reference such as ${env:NAME}", name)
 		}
 	}

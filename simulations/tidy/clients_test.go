@@ -23,10 +23,16 @@ func TestClientLibrariesDoNotCompileTheBroker(t *testing.T) {
 	for name, isBroker := range map[string]bool{
 		"transport/protoclient": false, "transport/native": false, "actors/client": false, "cmd/node": true,
 		"transport/admin/...": false,
+		"cmd/internal/apply":  false, "cmd/internal/bench": false, "cmd/internal/cluster": false,
+		"cmd/internal/config": false, "cmd/internal/connect": false, "cmd/internal/group": false,
+		"cmd/internal/mirror": false, "cmd/internal/profile": false, "cmd/internal/records": false,
+		"cmd/internal/schema": false, "cmd/internal/security": false, "cmd/internal/topic": false,
 	} {
 		found := slices.DeleteFunc(compiledFor(t, name), func(pkg string) bool {
 			rel, _ := ours(pkg)
-			shared := within(name, "transport/admin") && slices.Contains(sharedWithAdmin, rel)
+			command := within(name, "cmd/internal")
+			shared := (command || within(name, "transport/admin")) && slices.Contains(sharedWithAdmin, rel)
+			shared = shared || command && (within(rel, "cmd/internal") || rel == "transport/kafka/sasl")
 			return shared || !brokerPackage.MatchString(pkg)
 		})
 		if len(found) > 0 != isBroker {

@@ -7,16 +7,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-func Command(a *shell.App) *cobra.Command {
+// Command returns `troupe cluster`. The caller supplies recovery, which needs the broker's code.
+func Command(a *shell.App, recovery *cobra.Command) *cobra.Command {
 	return shell.Noun("cluster", "Inspect nodes, check health, move replicas and upgrade", clusterInfo(a), clusterHealth(a), clusterNodes(a), clusterQuorum(a),
-		server.ClusterRecover(a), clusterVerify(a), clusterActors(a), clusterMaintenance(a), clusterSetAside(a),
+		recovery, clusterVerify(a), clusterActors(a), clusterMaintenance(a), clusterSetAside(a),
 		clusterAcceptLoss(a), clusterTiering(a),
 		clusterUpgrade(a), clusterDrain(a), clusterRebalance(a), clusterDecommission(a), clusterRemoveNode(a), clusterLogDirs(a), clusterMoveLogs(a), clusterDeleteStrays(a))
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
 	"github.com/troupe-broker/troupe/actors/textfile"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/connectors"
 	"github.com/troupe-broker/troupe/transport/admin/display"
@@ -100,7 +99,7 @@ func (w *WorkerClient) check(ctx context.Context, config connect.Config) (v rest
 	if class == "" {
 		return v, problem.Usage("connector.class=CLASS; troupe connect plugins lists them", "the connector has no connector.class")
 	}
-	err = w.Ask(ctx, http.MethodPut, []string{"connector-plugins", server.LastPart(class), "config", "validate"}, "", config, &v)
+	err = w.Ask(ctx, http.MethodPut, []string{"connector-plugins", shell.LastPart(class), "config", "validate"}, "", config, &v)
 	if p, ok := err.(*problem.Error); ok && strings.Contains(p.What, "Failed to find any class") {
 		err = w.unknownClass(ctx, class)
 	}
@@ -119,9 +118,9 @@ func (w *WorkerClient) unknownClass(ctx context.Context, class string) error {
 	}
 	var names []string
 	for _, one := range all {
-		names = append(names, strings.TrimSuffix(server.LastPart(one.Class), "Connector"))
+		names = append(names, strings.TrimSuffix(shell.LastPart(one.Class), "Connector"))
 	}
-	if near := display.Nearest(strings.TrimSuffix(server.LastPart(class), "Connector"), names); near != "" {
+	if near := display.Nearest(strings.TrimSuffix(shell.LastPart(class), "Connector"), names); near != "" {
 		p.Next = fmt.Sprintf("did you mean %s? 'troupe connect plugins' lists all", near)
 	}
 	return p
@@ -134,7 +133,7 @@ func wrongSettings(v rest.Validation) (out []error) {
 			if _, why, found := strings.Cut(text, "for configuration "+c.Value.Name+": "); found {
 				text = fmt.Sprintf("invalid value %q: %s", display.OrEmpty(c.Value.Value), why)
 			}
-			p := problem.Usage("troupe connect plugins "+server.LastPart(v.Name)+" explains it", "%s: %s", c.Value.Name, strings.TrimSuffix(text, "."))
+			p := problem.Usage("troupe connect plugins "+shell.LastPart(v.Name)+" explains it", "%s: %s", c.Value.Name, strings.TrimSuffix(text, "."))
 			if len(c.Value.Recommended) > 0 {
 				p.Next = c.Value.Name + "=" + strings.Join(c.Value.Recommended, "|")
 			} else if doc := c.Definition.Documentation; doc != "" {

@@ -18,7 +18,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/env/hostname"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/connectors"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -35,12 +34,12 @@ type WorkerClient struct {
 // ToWorker gives a command the flag that says which worker it is about.
 func ToWorker(a *shell.App, cmd *cobra.Command) *WorkerClient {
 	w := &WorkerClient{App: a}
-	cmd.Flags().StringVar(&w.URL, "worker", "", "REST API of a worker, `HOST:PORT` or a URL (default $TROUPE_CONNECT, or "+server.DefaultWorker+")")
+	cmd.Flags().StringVar(&w.URL, "worker", "", "REST API of a worker, `HOST:PORT` or a URL (default $TROUPE_CONNECT, or "+shell.DefaultWorker+")")
 	return w
 }
 
 func (w *WorkerClient) base() string {
-	base := cmp.Or(w.URL, w.App.Getenv("TROUPE_CONNECT"), server.DefaultWorker)
+	base := cmp.Or(w.URL, w.App.Getenv("TROUPE_CONNECT"), shell.DefaultWorker)
 	switch {
 	case strings.Contains(base, "://"):
 	case w.App.TLS.Wanted() && !w.BesideBrokers:
@@ -211,7 +210,7 @@ func (w *WorkerClient) completePlugins(cmd *cobra.Command, _ []string, _ string)
 		var plugins []rest.Plugin
 		err = json.Unmarshal(list, &plugins)
 		for _, p := range plugins {
-			names = append(names, server.LastPart(p.Class))
+			names = append(names, shell.LastPart(p.Class))
 		}
 		return names, err
 	})

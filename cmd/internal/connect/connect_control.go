@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/textfile"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
@@ -167,7 +166,7 @@ func (all connectorPlugins) Table() [][]string {
 		if p.Settings == nil {
 			continue
 		}
-		out = append(out, nil, []string{server.LastPart(p.Class)}, []string{"SETTING", "TYPE", "DEFAULT", "EXPLANATION"})
+		out = append(out, nil, []string{shell.LastPart(p.Class)}, []string{"SETTING", "TYPE", "DEFAULT", "EXPLANATION"})
 		for _, s := range p.Settings {
 			standard := display.OrDash(display.OrEmpty(s.Default))
 			if s.Required {
@@ -203,7 +202,7 @@ func connectPlugins(a *shell.App) *cobra.Command {
 		return each(classes, func(class string) (p connectorPlugin, err error) {
 			p.Class = class
 			for _, one := range all {
-				if server.LastPart(one.Class) == server.LastPart(class) || strings.TrimSuffix(server.LastPart(one.Class), "Connector") == class {
+				if shell.LastPart(one.Class) == shell.LastPart(class) || strings.TrimSuffix(shell.LastPart(one.Class), "Connector") == class {
 					p.Plugin = one
 				}
 			}

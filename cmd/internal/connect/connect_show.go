@@ -13,7 +13,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/connectors"
@@ -31,7 +30,7 @@ func (rows connectorRows) Table() [][]string {
 		if why == "" && r.Warning != "" {
 			why = "has warnings: troupe connect status " + r.Connector
 		}
-		out = append(out, []string{r.Connector, r.Type, server.LastPart(r.Class), string(r.State), r.Tasks, display.OrDash(r.Worker), why})
+		out = append(out, []string{r.Connector, r.Type, shell.LastPart(r.Class), string(r.State), r.Tasks, display.OrDash(r.Worker), why})
 	}
 	return out
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -61,7 +60,7 @@ func Command(a *shell.App) *cobra.Command {
 		case f.Changed("brokers"):
 			return problem.Usage("troupe console -b HOST", "the demo runs its own cluster and takes no --brokers")
 		}
-		ctx, stop := server.UntilHangup(cmd.Context())
+		ctx, stop := shell.UntilHangup(cmd.Context())
 		defer stop()
 		return run(ctx, a, o)
 	}

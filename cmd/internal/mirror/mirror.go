@@ -17,7 +17,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/properties"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -78,7 +77,7 @@ func Command(a *shell.App) *cobra.Command {
 		if len(args) == 0 {
 			warnOfRules(a, cmd)
 		}
-		ctx, stop := server.UntilHangup(cmd.Context())
+		ctx, stop := shell.UntilHangup(cmd.Context())
 		defer stop()
 		return runMirror(a, ctx, &m, all, resume)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -55,7 +54,7 @@ func mirrorTurn(a *shell.App, m *mirrorFlags, cmd *cobra.Command, to worker.Stat
 
 // pause begins or ends one. It leaves alone what was promoted: applications may write to those topics by now.
 func (s *station) pause(ctx context.Context, to worker.State) error {
-	ctx, cancel := context.WithTimeout(ctx, server.StopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shell.StopTimeout)
 	defer cancel()
 	switch wanted, err := s.wanted(ctx); {
 	case err != nil:

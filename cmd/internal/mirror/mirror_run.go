@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/plugins"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -29,7 +29,7 @@ func runMirror(a *shell.App, ctx context.Context, m *mirrorFlags, flows []mirror
 	slog.SetDefault(log)
 	var running []*worker.Worker
 	err := eachFlow(ctx, flows, func(ctx context.Context, f mirror.Flow) error {
-		starting, cancel := context.WithTimeout(ctx, server.BrokersWait)
+		starting, cancel := context.WithTimeout(ctx, shell.BrokersWait)
 		defer cancel()
 		var w *worker.Worker
 		err := awaitTarget(starting, func() (err error) {
@@ -65,7 +65,7 @@ func runMirror(a *shell.App, ctx context.Context, m *mirrorFlags, flows []mirror
 		<-ctx.Done()
 	}
 	signal.Reset(syscall.SIGINT, syscall.SIGTERM) // a second signal ends the process at once
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), server.StopTimeout)
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shell.StopTimeout)
 	defer cancel()
 	for _, w := range running {
 		err = errors.Join(err, w.Stop(stopping))
@@ -153,11 +153,11 @@ func mirrorWorker(a *shell.App, ctx context.Context, login mirror.Login, f mirro
 	if err != nil {
 		return nil, err
 	}
-	plugins, login := server.Plugins(a), guarded(login, f)
+	plugins, login := plugins.All(a), guarded(login, f)
 	plugins.Connectors = slices.Concat(a.ExtraPlugins.Connectors, login.Plugins(), plugins.Connectors) // first match
 	return worker.Start(ctx, worker.Config{
 		Settings: f.Worker, Client: client, Login: a.Login, Plugins: plugins,
-		Version: server.ConnectVersion, Commit: shell.Commit, Log: log,
+		Version: shell.ConnectVersion, Commit: shell.Commit, Log: log,
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/httpserver"
@@ -68,7 +69,7 @@ func workerListeners(config connect.Config) []string {
 func checkLogin(config connect.Config) error {
 	users := rest.Users(config[usersSetting])
 	for _, class := range config.List("rest.extension.classes") {
-		if LastPart(class) != BasicAuthClass {
+		if shell.LastPart(class) != BasicAuthClass {
 			return problem.Usage("remove it; "+usersSetting+"=FILE enables basic authentication", "bad setting rest.extension.classes: %s is not supported: Java classes cannot be loaded", class)
 		}
 		if users == "" {
@@ -150,10 +151,3 @@ func (d *door) advertised(config connect.Config, at *url.URL, listens net.Addr, 
 	_, port, _ := net.SplitHostPort(listens.String())
 	return fmt.Sprintf("%s://%s", at.Scheme, net.JoinHostPort(host, cmp.Or(config["rest.advertised.port"], port)))
 }
-
-const (
-	DefaultWorker = "127.0.0.1:8083"
-)
-
-// LastPart is a class without its package.
-func LastPart(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/cmd/internal/plugins"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -57,7 +58,7 @@ func TestNoSettingOfAConnectorHasAPipeRead(t *testing.T) {
 	ended, end := context.WithCancel(t.Context())
 	end() // nobody is asked
 	a := &shell.App{Terminal: shell.Terminal{Getenv: func(string) string { return "" }}}
-	plugins := Plugins(a)
+	plugins := plugins.All(a)
 	for _, p := range plugins.Connectors {
 		if strings.Contains(p.Class, "Mirror") { // their files are those of a login
 			continue

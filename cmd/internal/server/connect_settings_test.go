@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/sql"
 	"github.com/troupe-broker/troupe/actors/connect/task"
+	"github.com/troupe-broker/troupe/cmd/internal/plugins"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -39,7 +40,7 @@ type keyTable struct {
 }
 
 func keyTables() []keyTable {
-	plugins := Plugins(new(shell.App))
+	plugins := plugins.All(new(shell.App))
 	all := []keyTable{{"Every connector", slices.Concat(task.SourceSettings, task.SinkSettings), task.Keys}}
 	for _, p := range plugins.Connectors {
 		all = append(all, keyTable{p.Class, p.Settings, p.Keys})

@@ -18,19 +18,13 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/cmd/internal/plugins"
 	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
-)
-
-const (
-	// ConnectVersion is what workers say of themselves: tools look there for what the interface can do.
-	ConnectVersion = "4.4.0-troupe"
-	// BrokersWait is how long a worker that starts waits for brokers that start too.
-	BrokersWait = time.Minute
 )
 
 const connectHelp = `Move data between topics and other systems: Kafka Connect without a JVM.
@@ -65,7 +59,7 @@ func RunsWorker(a *shell.App, cmd *cobra.Command) *cobra.Command {
 				return shell.OnlySubcommands(cmd, args)
 			}
 		}
-		ctx, stop := UntilHangup(cmd.Context())
+		ctx, stop := shell.UntilHangup(cmd.Context())
 		defer stop()
 		a.Cmd = cmd
 		return runWorker(a, ctx, file, &o)
@@ -134,7 +128,7 @@ func runWorker(a *shell.App, ctx context.Context, file string, o *connectOptions
 		return err
 	}
 	levels := &rest.Levels{}
-	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), StopTimeout,
+	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), shell.StopTimeout,
 		&workerhealth.Watcher{}, verifyTableFiles)
 }
 
@@ -169,7 +163,7 @@ func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest
 	w, err := worker.Start(ctx, worker.Config{
 		Copies:       tables.Copies,
 		VerifyTables: func(ctx context.Context, v connect.Verification) error { return verify(ctx, v, tables) },
-		Settings:     config, Plugins: Plugins(a), URL: door.url, Client: client, Login: a.Login, Version: ConnectVersion, Commit: shell.Commit, Log: log,
+		Settings:     config, Plugins: plugins.All(a), URL: door.url, Client: client, Login: a.Login, Version: shell.ConnectVersion, Commit: shell.Commit, Log: log,
 	})
 	if err != nil {
 		return &problem.Error{What: "cannot start the worker", Why: err.Error(), Next: why, Cause: err}
@@ -205,7 +199,7 @@ func awaitBrokers(a *shell.App, ctx context.Context, log *slog.Logger) ([]string
 		if err == nil {
 			return cfg.Brokers, opts, nil
 		}
-		if !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > BrokersWait {
+		if !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > shell.BrokersWait {
 			return nil, nil, err
 		}
 		if p := problem.Explain(err); !told {

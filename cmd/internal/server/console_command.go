@@ -43,7 +43,7 @@ func Console(a *shell.App) *cobra.Command {
 	f.BoolVar(&config.ReadOnly, "read-only", false, "refuse every change")
 	f.BoolVar(&config.HideContents, "hide-record-contents", false, "do not show keys, values and headers")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, cancel := UntilHangup(cmd.Context())
+		ctx, cancel := shell.UntilHangup(cmd.Context())
 		defer cancel()
 		if err := completeConsole(ctx, a, &config, cmp.Or(worker, a.Getenv("TROUPE_CONNECT"))); err != nil {
 			return err

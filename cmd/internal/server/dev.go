@@ -73,7 +73,7 @@ func Dev(a *shell.App) *cobra.Command {
 	f.StringSliceVar(&d.topics, "topics", nil, "create these topics, `NAME[:PARTITIONS],...`, unless they exist")
 	f.StringArrayVar(&d.set, "set", nil, "a broker setting, `KEY=VALUE`; may be repeated")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, stop := UntilHangup(cmd.Context())
+		ctx, stop := shell.UntilHangup(cmd.Context())
 		defer stop()
 		return runDev(a, ctx, d)
 	}

@@ -77,7 +77,7 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 		if i > 0 {
 			b.worker = out[0].worker // one is enough, and all wait for it when they stop
 		} else if b.worker != nil {
-			b.worker.settings["listeners"] = cmp.Or(b.worker.settings["listeners"], "http://"+DefaultWorker)
+			b.worker.settings["listeners"] = cmp.Or(b.worker.settings["listeners"], "http://"+shell.DefaultWorker)
 		}
 		if d.nodes > 1 {
 			b.log = b.log.With(slog.Int("on", i+1))

@@ -4,43 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/node"
 )
-
-// hangups lets the process outlive its terminal and whoever reads its log: a write to a closed pipe fails instead of ending the process,
-// and SIGHUP comes on the channel, for good: a terminal that closes sends it more than once, and the later ones must not cut a clean
-// stop short.
-func hangups() <-chan os.Signal {
-	signal.Ignore(syscall.SIGPIPE)
-	c := make(chan os.Signal, 1)
-	signal.Notify(c, syscall.SIGHUP)
-	return c
-}
-
-// UntilHangup is ctx until the terminal closes, unless SIGHUP was to be ignored (nohup).
-func UntilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
-	ignored := signal.Ignored(syscall.SIGHUP)
-	c := hangups()
-	if ignored {
-		signal.Ignore(syscall.SIGHUP)
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		select {
-		case <-c:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, cancel
-}
 
 // reloading reads the settings again at SIGHUP.
 type reloading struct {

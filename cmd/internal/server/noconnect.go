@@ -7,20 +7,12 @@ import (
 	"errors"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/convert"
-	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
-	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // withConnect reports whether this binary includes Connect.
 const withConnect = false
-
-// Plugins are only those of troupe mirror, which need no further module.
-func Plugins(a *shell.App) connect.Plugins {
-	return connect.Plugins{Connectors: mirror.Login(a.Login).Plugins(), Converters: convert.All}
-}
 
 func (b *broker) newTables(env.Clock) tableWriter { return tableWriter{} }
 

@@ -37,9 +37,6 @@ import (
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
-// StopTimeout bounds a clean stop. What is not flushed then is recovered by the next start, like after a crash.
-const StopTimeout = 30 * time.Second
-
 // startOptions are the flags of a start.
 type startOptions struct {
 	file, level  string
@@ -153,7 +150,7 @@ func (o *startOptions) settings() (settings *config.Broker, safe *Secured, err e
 
 // runBroker runs one until ctx ends.
 func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
-	signals := hangups()
+	signals := shell.Hangups()
 	var running atomic.Pointer[node.Node]
 	settings, safe, err := o.settings()
 	defer func() {
@@ -234,7 +231,7 @@ type broker struct {
 
 func newBroker(a *shell.App, settings *config.Broker) *broker {
 	loggers := node.NewLoggers(settings.LogLevel)
-	log := provided(settings).Logger(a.Logger(loggers))
+	log := provided(settings).Logger(slog.New(loggers.Handler(a.Handler())))
 	return &broker{settings: settings, loggers: loggers, log: log, worker: insideOf(a, settings)}
 }
 
@@ -289,7 +286,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	stopConsole()
 	stopTables()
 	b.worker.stop() // which commits what its tasks did
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), StopTimeout)
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shell.StopTimeout)
 	defer cancel()
 	stopErr := n.Stop(stopping)
 	if stopErr != nil {

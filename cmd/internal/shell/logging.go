@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/lmittmann/tint"
-
-	"github.com/troupe-broker/troupe/cmd/node"
 )
 
 // Handler writes on standard error: for people on a terminal, JSON for machines otherwise. It takes every level. A write that fails, on a
@@ -29,9 +27,4 @@ func (t Terminal) FlushLogs() {
 	if t.logs != nil {
 		t.logs.Flush(limit)
 	}
-}
-
-// Logger writes what the loggers let through.
-func (t Terminal) Logger(loggers *node.Loggers) *slog.Logger {
-	return slog.New(loggers.Handler(t.Handler()))
 }

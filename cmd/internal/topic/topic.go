@@ -8,15 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/cmd/internal/backup"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
-func Command(a *shell.App) *cobra.Command {
+// Command returns `troupe topic`. The caller supplies restore, which needs the broker's code.
+func Command(a *shell.App, restore *cobra.Command) *cobra.Command {
 	c := shell.Noun("topic", "Create, list, describe, alter, move, trim, delete and restore topics", topicCreate(a), topicList(a), topicDescribe(a), topicOffsets(a), topicAlter(a), topicReassign(a), topicElect(a),
-		topicTrim(a), topicRedrive(a), topicRebuild(a), topicDelete(a), backup.TopicRestore(a))
+		topicTrim(a), topicRedrive(a), topicRebuild(a), topicDelete(a), restore)
 	c.Aliases = []string{"topics"}
 	return c
 }

@@ -1,4 +1,4 @@
-package security
+package server
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -51,14 +50,14 @@ func certInit(a *shell.App) *cobra.Command {
 		Example: "  troupe cert init secure\n  for host in a b c; do scp -r secure $host:/var/lib/troupe/data/; done",
 	}
 	return shell.Prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
-		file := filepath.Join(args[0], server.AuthorityFile)
+		file := filepath.Join(args[0], AuthorityFile)
 		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
 			return r, &problem.Error{What: "a CA already exists", Why: file, Next: "copy the directory to the other nodes", Cause: err}
 		}
-		if err := server.MakeAuthority(args[0]); err != nil {
+		if err := MakeAuthority(args[0]); err != nil {
 			return r, err
 		}
-		s := &server.Secured{Dir: args[0]}
+		s := &Secured{Dir: args[0]}
 		if err := s.Read(); err != nil {
 			return r, err
 		}
@@ -77,7 +76,7 @@ func certIssue(a *shell.App) *cobra.Command {
 	dir, out := f.String("dir", "secure", "`DIR` of the CA"), f.String("out", "", "`FILE` to write; NAME.pem if empty")
 	hosts := f.StringSlice("host", nil, "host name or address, for a server certificate; may be repeated")
 	return shell.Prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
-		s := &server.Secured{Dir: *dir}
+		s := &Secured{Dir: *dir}
 		if err := s.Read(); err != nil {
 			return r, &problem.Error{What: "no CA found", Why: err.Error(), Next: "--dir DIR, where DIR is secure/ in a broker's data directory", Kind: problem.NotFound, Cause: err}
 		}
@@ -92,7 +91,7 @@ func certIssue(a *shell.App) *cobra.Command {
 		}
 		made, err := s.CA.Issue(args[0], *hosts, time.Now())
 		if err == nil {
-			err = server.WriteIssued(file, made)
+			err = WriteIssued(file, made)
 		}
 		if err != nil {
 			return r, err

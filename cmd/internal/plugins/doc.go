@@ -1,0 +1,2 @@
+// Package plugins lists the connectors, converters and transforms of this binary.
+package plugins
