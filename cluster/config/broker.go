@@ -103,6 +103,11 @@ func NewBroker(v Values) (*Broker, error) {
 
 // check holds every known setting against its rule.
 func (v *Values) check() error {
+	for _, e := range v.Static {
+		if err := refuseRetired(e.Key); err != nil {
+			return err
+		}
+	}
 	for _, l := range v.layers() {
 		for _, e := range l.entries {
 			k, ok := BrokerKey(e.Key)

@@ -39,5 +39,5 @@ func elsewhere(address string) bool {
 func Known(name string) bool {
 	_, key := BrokerKey(name)
 	_, gone := outsideKey(name)
-	return key || gone || Removed(name)
+	return key || gone || Removed(name) || refuseRetired(name) != nil
 }

@@ -11,19 +11,7 @@ import (
 // Providers is the setting that lists the config providers. Their own settings begin with it and a dot.
 const Providers = "config.providers"
 
-// EnvironmentFormat is the setting that says how to read the values of KAFKA_ variables. The formats are its values,
-// beside auto.
-const (
-	EnvironmentFormat = "config.environment.format"
-	FormatLiteral     = "literal"
-	FormatProperties  = "properties"
-)
-
 var providerKeys = []Key{
-	{Name: EnvironmentFormat, Type: String, Default: "auto", Enforced: true,
-		Valid: oneOf("auto", FormatLiteral, FormatProperties),
-		Doc: "How backslashes and line breaks in KAFKA_ variables are read: literally, as properties text like in " +
-			"Kafka's image, or with auto in the format that is plausible for each value."},
 	{Name: Providers, Type: List, Enforced: true,
 		Doc: "The providers that resolve ${NAME:PATH:KEY} references in static settings: file, directory, env, " +
 			"or a name with config.providers.NAME.class."},

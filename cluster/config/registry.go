@@ -25,9 +25,6 @@ func (b *Broker) RegistryListeners() []Listener { return b.serviceListeners(regi
 // listener authenticates its clients, that needs an explicit setting.
 func (b *Broker) RegistryAllowsAnonymous() bool { return b.allowsAnonymous(registry) }
 
-// RegistryIgnoresNulls reports whether a null in PUT /config keeps its setting.
-func (b *Broker) RegistryIgnoresNulls() bool { return b.Bool("schema.registry.config.ignore.nulls") }
-
 // CatalogListeners is RegistryListeners for the built-in Iceberg catalog.
 func (b *Broker) CatalogListeners() []Listener { return b.serviceListeners(catalog) }
 

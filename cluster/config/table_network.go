@@ -19,8 +19,6 @@ var brokerNetworkKeys = []Key{
 	{Name: "schema.registry.allow.anonymous", Type: Boolean, Default: "false", Enforced: true,
 		Doc: "Whether the schema registry serves clients without credentials, as User:ANONYMOUS, even though a " +
 			"Kafka listener authenticates its clients."},
-	{Name: "schema.registry.config.ignore.nulls", Type: Boolean, Default: "false", Enforced: true,
-		Doc: "Whether a null in the schema registry's PUT /config keeps its setting instead of removing it."},
 	{Name: "console.listener", Type: String, Default: "", Valid: address, Enforced: true,
 		Doc: "Address (host:port) of the web console and the HTTP API, or empty to disable them; other machines " +
 			"are served only if a Kafka listener authenticates with SASL."},

@@ -41,9 +41,6 @@ var brokerSecurityKeys = []Key{
 			"three of its suites; empty allows all secure suites."},
 	{Name: "ssl.client.auth", Type: String, Default: "none", Valid: oneOf("required", "requested", "none"), Update: PerBroker, Enforced: true,
 		Doc: "Whether clients of SSL listeners must present a certificate, which determines their principal; for a SASL_SSL listener, set it with the listener.name prefix."},
-	{Name: "ssl.client.certificate.strict", Type: Boolean, Default: "true", Enforced: true,
-		Doc: "Whether a client certificate is refused if its key usage or nsCertType excludes clients, or if its " +
-			"subject violates the name constraints of an intermediate CA."},
 	{Name: "ssl.enabled.protocols", Type: List, Default: "TLSv1.2,TLSv1.3", Update: PerBroker, Enforced: true,
 		Doc: "TLS versions allowed: TLSv1.2, TLSv1.3 or both; older ones are ignored with a warning."},
 	{Name: "ssl.endpoint.identification.algorithm", Type: String, Default: "https", Update: PerBroker, Enforced: true,

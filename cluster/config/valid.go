@@ -261,6 +261,9 @@ func ValidateTopic(settings []protocol.ConfigEntry) error {
 
 // ValidateBroker checks one broker setting, key and value, for server.properties. What restricts somebody and cannot be honoured is refused.
 func ValidateBroker(name, text string) error {
+	if err := refuseRetired(name); err != nil {
+		return err
+	}
 	k, ok := BrokerKey(name)
 	if gone, is := outsideKey(name); is {
 		k, ok = gone, true

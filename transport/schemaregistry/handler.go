@@ -44,8 +44,6 @@ type Config struct {
 	ClusterID string
 	Version   string
 	Logger    *slog.Logger
-	// IgnoreNulls makes a null in PUT /config keep its setting instead of removing it.
-	IgnoreNulls bool
 }
 
 type handler struct {

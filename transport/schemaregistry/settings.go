@@ -56,21 +56,6 @@ func setConfig(r *request) any {
 	return orError(body, result.Error)
 }
 
-// removedByNull returns which of the fields that are null remove their setting. It warns of those that a client of
-// release 3284c55b sends as null to keep the setting.
-func (r *request) removedByNull(names []string) []string {
-	if r.handler.IgnoreNulls {
-		return nil
-	}
-	for _, name := range names {
-		if slices.Contains([]string{levelInConfig, "compatibilityPolicy", "normalize"}, name) {
-			r.warn("null removes %s, which release 3284c55b kept: to keep it, omit the field or set "+
-				"schema.registry.config.ignore.nulls=true", name)
-		}
-	}
-	return names
-}
-
 // decodeConfig decodes an update. A null removes a setting, and so does an empty alias, group, metadata or rule set.
 func (r *request) decodeConfig() (c state.Command, err *state.Error) {
 	var level string
@@ -93,7 +78,6 @@ func (r *request) decodeConfig() (c state.Command, err *state.Error) {
 	if i := slices.Index(c.Unset, levelInRequest); i >= 0 {
 		c.Unset[i] = levelInConfig
 	}
-	c.Unset = r.removedByNull(c.Unset)
 	given := func(name string, value jsontext.Value) bool {
 		if value != nil && isEmpty(value) {
 			c.Unset = append(c.Unset, name)

@@ -19,9 +19,6 @@ var (
 	netscapeTypeID    = asn1.ObjectIdentifier{2, 16, 840, 1, 113730, 1, 1}
 )
 
-// strictKey turns checkClient off.
-const strictKey = "ssl.client.certificate.strict"
-
 // checkClient enforces the restrictions of a client certificate's issuers that crypto/tls ignores.
 // Source: the JDK's EndEntityChecker and ConstraintsChecker.
 func checkClient(state tls.ConnectionState) (err error) {
@@ -31,7 +28,6 @@ func checkClient(state tls.ConnectionState) (err error) {
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("%w, or set %s=false", err, strictKey)
 		return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
-func TestOnlyAStrictListenerEnforcesKeyUsageAndSubjectConstraints(t *testing.T) {
+func TestAListenerEnforcesKeyUsageAndSubjectConstraints(t *testing.T) {
 	root := ssltest.Authority(t, "root")
 	ca := root.Sign(t, "ca", asCA, func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} })
 	noHosts := func(c *x509.Certificate) { c.DNSNames = nil }
@@ -18,21 +18,16 @@ func TestOnlyAStrictListenerEnforcesKeyUsageAndSubjectConstraints(t *testing.T) 
 		ca.Sign(t, "a.example.org", noHosts):  false,
 		ca.Sign(t, "bob", noHosts, noSigning): false,
 	} {
-		for _, strict := range []string{"true", "false"} {
-			s, err := Open(settings(map[string]string{
-				"ssl.keystore.type": "PEM", "ssl.keystore.location": root.Sign(t, "broker").Keystore(t),
-				strictKey: strict,
-			}), true)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if verify := s.current.Load().server.VerifyConnection; verify != nil {
-				chains := [][]*x509.Certificate{{client.Leaf, ca.Leaf, root.Leaf}}
-				err = verify(tls.ConnectionState{VerifiedChains: chains})
-			}
-			if (err == nil) != (regular || strict == "false") {
-				t.Errorf("%s, strict %s: %v", Name(client.Leaf), strict, err)
-			}
+		s, err := Open(settings(map[string]string{
+			"ssl.keystore.type": "PEM", "ssl.keystore.location": root.Sign(t, "broker").Keystore(t),
+		}), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		chains := [][]*x509.Certificate{{client.Leaf, ca.Leaf, root.Leaf}}
+		err = s.current.Load().server.VerifyConnection(tls.ConnectionState{VerifiedChains: chains})
+		if (err == nil) != regular {
+			t.Errorf("%s: %v", Name(client.Leaf), err)
 		}
 	}
 }

@@ -209,9 +209,7 @@ func (s *Stores) read(own keys) (*read, error) {
 // listen completes the configuration of a listener.
 func (s Settings) listen(c *tls.Config, authorities *x509.CertPool) error {
 	c.ClientCAs, c.ClientAuth = authorities, s.clientAuth()
-	if !strings.EqualFold(s.value(strictKey), "false") {
-		c.VerifyConnection = checkClient
-	}
+	c.VerifyConnection = checkClient
 	switch {
 	case len(c.Certificates) == 0:
 		return s.invalid("ssl.keystore.location", "a TLS listener needs a certificate and its key",

@@ -33,9 +33,6 @@ type Host struct {
 	Defaults  []protocol.ConfigEntry // of troupe's image; none outside it
 	Mounts    []string               // mount points
 	Files     Files
-
-	Format string                       // the value of config.EnvironmentFormat; empty: auto
-	Parses func(key, value string) bool // whether a value has the syntax of its setting
 }
 
 func (h Host) inImage() bool { return len(h.Defaults) > 0 }
@@ -44,7 +41,6 @@ func (h Host) inImage() bool { return len(h.Defaults) > 0 }
 type Deployment struct {
 	Settings  []protocol.ConfigEntry // sorted
 	Warnings  []config.Warning
-	Readings  []Reading         // of the values that the other images take as properties text
 	ClusterID string            // for a new cluster; empty: random
 	Users     map[string]string // passwords of the first SCRAM users, by name
 	// NeedsPeerSecret is set if an unauthenticated peer listener would bypass the authentication of another listener.

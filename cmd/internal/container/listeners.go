@@ -26,7 +26,7 @@ func (t *translation) completeListeners() {
 		t.fill(protocolsKey, strings.Join(append(names, "PLAINTEXT:PLAINTEXT"), ":PLAINTEXT,"))
 	}
 	if text := t.get(advertisedKey); text != "" {
-		variable, _ := t.Read("", advertisedKey, t.Variables["KAFKA_ADVERTISED_LISTENERS"]) // checked with the others
+		variable, _ := ReadText("", t.Variables["KAFKA_ADVERTISED_LISTENERS"]) // checked with the others
 		if t.inImage() || text == strings.TrimSpace(variable.Value) {
 			t.deriveListeners()
 		}

@@ -3,8 +3,10 @@ package container
 import (
 	"cmp"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/actors/properties"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -63,13 +65,65 @@ func textError(source, what, fix string) *Error {
 		"TROUPE_ variables are literal"}
 }
 
+// ReadSetting is ReadText for the value of a setting. It also refuses text of which Kafka would silently lose a part
+// that matters: further lines, or a backslash in a setting that decides access or locates data.
+func ReadSetting(source, key, text string) (Text, error) {
+	parsed, err := ReadText(source, text)
+	if err != nil {
+		return Text{}, err
+	}
+	if parsed.Stray {
+		return Text{}, textError(source, "has several lines, of which Kafka reads only the first",
+			`end each line but the last with a backslash, and write \n for a line break`)
+	}
+	if (DecidesAccess(key) || directoryKey.MatchString(key)) && losesBackslash(key, text) {
+		return Text{}, textError(source, "has a single backslash that would be lost, which changes "+key,
+			"double each backslash that belongs to the value, and remove the others")
+	}
+	return parsed, nil
+}
+
+var (
+	accessKey = regexp.MustCompile(`\.(rules|allowlist\.pattern|users)$|\.allowed\.(paths|hosts)$|` +
+		`oauthbearer\.(expected\.|(sub|groups)\.claim\.)|ssl\.client\.auth$|sasl\.enabled\.mechanisms$|` +
+		`^(authorizer\.class\.name|allow\.everyone\.if\.no\.acl\.found|protected\.mode)$`)
+	directoryKey = regexp.MustCompile(`^(metadata\.)?log\.dirs?$`)
+
+	// intendedEscape matches the escapes that Properties.store writes, continued lines, and white space in lists.
+	intendedEscape = regexp.MustCompile(`\\[\\=:#! \r\nu]|[;,]\s*(\\[tnr])+`)
+	// shellEscape matches the \$ of a mapping rule that was quoted for a shell, as in RULE:^CN=(.*)\$/\$1/.
+	shellEscape = regexp.MustCompile(`\\\$[\d/]`)
+)
+
+// DecidesAccess reports whether a misread value of a setting could admit a client. A misread password only refuses one.
+func DecidesAccess(key string) bool { return accessKey.MatchString(key) }
+
+// losesBackslash reports whether text has a backslash that was probably meant as part of the value, as in \w or
+// CORP\alice.
+func losesBackslash(key, text string) bool {
+	text = intendedEscape.ReplaceAllString(text, " ")
+	if strings.HasSuffix(key, ".rules") {
+		text = shellEscape.ReplaceAllString(text, " ")
+	}
+	return strings.Contains(text, `\`)
+}
+
+// EncodingWarnings has a warning if Kafka's image would decode the text differently.
+func EncodingWarnings(source, text string) []config.Warning {
+	if utf8.RuneCountInString(text) == len(text) {
+		return nil
+	}
+	return []config.Warning{{Key: source, Text: source + ": non-ASCII characters are read as UTF-8, but as Latin-1 " +
+		`by Kafka's image; \uXXXX is the same in both`}}
+}
+
 // password reads the password of a key store, which the other images copy into server.properties.
 func (t *translation) password(source, text string) string {
-	reading, err := t.Read(source, "ssl.keystore.password", text)
-	if len(reading.More) > 0 { // no release took settings from here
-		return text
+	parsed, err := ReadSetting(source, "ssl.keystore.password", text)
+	if len(parsed.More) > 0 {
+		err = textError(source, "has several lines", "keep only the password")
 	}
 	t.err = cmp.Or(t.err, err)
-	t.Readings = append(t.Readings, reading)
-	return reading.Value
+	t.Warnings = append(t.Warnings, EncodingWarnings(source, text)...)
+	return parsed.Value
 }

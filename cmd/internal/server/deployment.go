@@ -30,7 +30,7 @@ const (
 
 // hostOf collects what package container needs to know about this process.
 func hostOf(environ []string) container.Host {
-	h := container.Host{Variables: map[string]string{}, Files: hostFiles{}, Parses: parses}
+	h := container.Host{Variables: map[string]string{}, Files: hostFiles{}}
 	h.Name, _ = os.Hostname() // without one, an empty advertised host is refused
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")

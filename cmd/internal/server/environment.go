@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,9 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/container"
-	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
-	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
 // environmentPrefixes are those of variables that set a key, the strongest last: Bitnami's, Apache's and ours.
@@ -28,7 +25,6 @@ type environment struct {
 	settings []protocol.ConfigEntry // the strongest last
 	others   []string               // names of variables with such a prefix that set nothing
 	warnings []config.Warning
-	readings []container.Reading
 	err      error // of the first variable that cannot be read
 }
 
@@ -39,14 +35,12 @@ type assignment struct {
 }
 
 // ReadEnvironment reads variables, each NAME=VALUE, by the rules of Apache Kafka's container image. After the prefix,
-// _ stands for a dot, __ for an underscore and ___ for a dash. Host.Read interprets the values of KAFKA_ variables.
+// _ stands for a dot, __ for an underscore and ___ for a dash. The values of KAFKA_ variables are properties text.
 //
 // Images and Kubernetes have other variables with these prefixes (KAFKA_HEAP_OPTS, TROUPE_SERVICE_HOST). Those that
 // resemble no key are not settings. A possibly misspelt key is one, so that it is refused as in a file; under Kafka's
 // prefixes, only if it is a letter or two off.
-func ReadEnvironment(environ []string) environment { return readEnvironment(hostOf(environ), environ) }
-
-func readEnvironment(h container.Host, environ []string) (out environment) {
+func ReadEnvironment(environ []string) (out environment) {
 	var byPrefix [len(environmentPrefixes)][]assignment
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
@@ -57,19 +51,20 @@ func readEnvironment(h container.Host, environ []string) (out environment) {
 		key := environmentKey(strings.TrimPrefix(name, environmentPrefixes[from]))
 		own := environmentPrefixes[from] == ownPrefix
 		isSetting := config.Known(key) || own && !config.Foreign(key) || config.Misspelt(key)
-		reading := container.Reading{Value: value}
-		if isSetting {
-			reading.Key = key
+		text := container.Text{Value: value}
+		var err error
+		switch {
+		case !container.IsPropertiesText(name):
+		case isSetting:
+			text, err = container.ReadSetting(name, key, value)
+			out.warnings = append(out.warnings, container.EncodingWarnings(name, value)...)
+		default: // its further lines can still be settings
+			text, err = container.ReadText(name, value)
 		}
-		if container.IsPropertiesText(name) {
-			var err error
-			reading, err = h.Read(name, reading.Key, value)
-			out.err = cmp.Or(out.err, deploymentFailure(err))
-			out.readings = append(out.readings, reading)
-		}
-		entries := reading.More
+		out.err = cmp.Or(out.err, deploymentFailure(err))
+		entries := text.More
 		if isSetting {
-			entries = append([]protocol.ConfigEntry{{Key: key, Value: reading.Value}}, entries...)
+			entries = append([]protocol.ConfigEntry{{Key: key, Value: text.Value}}, entries...)
 		} else if !container.Translates(name) {
 			out.others = append(out.others, name)
 			if k, ok := config.TopicKey(key); ok && len(k.Synonyms) > 0 {
@@ -149,73 +144,4 @@ func (e environment) names() (out []string) {
 		out = append(out, s.Key)
 	}
 	return out
-}
-
-// environmentFormat returns the last value of config.EnvironmentFormat, or "".
-func environmentFormat(entries []protocol.ConfigEntry) (string, error) {
-	for _, e := range slices.Backward(entries) {
-		if e.Key == config.EnvironmentFormat {
-			return strings.TrimSpace(e.Value), config.ValidateBroker(e.Key, e.Value)
-		}
-	}
-	return "", nil
-}
-
-// parses reports whether a value has the syntax of its setting.
-func parses(key, value string) bool {
-	const sslRules = "ssl.principal.mapping.rules"
-	var err error
-	switch {
-	case strings.HasSuffix(key, "sasl.jaas.config"):
-		_, err = config.ParseJaas(value)
-	case strings.HasSuffix(key, sslRules):
-		only := map[string]string{sslRules: value}
-		_, err = ssl.Open(func(name string) (string, string) { return name, only[name] }, false)
-	case strings.HasSuffix(key, "sasl.kerberos.principal.to.local.rules"):
-		err = kerberos.CheckRules(config.SplitList(value))
-	case !config.Removed(key):
-		err = config.ValidateBroker(key, value)
-	}
-	return err == nil
-}
-
-// settlePasswords gives each password of a key store or trust store the reading that opens the store. It leaves all
-// errors to the start.
-func settlePasswords(d *container.Deployment) {
-	first := slices.Clone(d.Readings)
-	hasTwo := func(r container.Reading) bool { return r.Other != "" && strings.HasSuffix(r.Key, ".password") }
-	if !slices.ContainsFunc(first, hasTwo) {
-		return
-	}
-	swapped := map[string]bool{}
-	for {
-		key := wrongPassword(d.Settings)
-		at := slices.IndexFunc(d.Settings, func(e protocol.ConfigEntry) bool { return e.Key == key })
-		if at < 0 || swapped[key] {
-			return
-		}
-		refused := d.Settings[at].Value
-		swapped[key] = true
-		for i, r := range first {
-			if hasTwo(r) && r.Value == refused {
-				d.Settings[at].Value = r.Other
-				d.Readings[i] = r.Swapped()
-			}
-		}
-	}
-}
-
-// wrongPassword returns the first password setting with which a listener cannot open its stores, or "".
-func wrongPassword(settings []protocol.ConfigEntry) string {
-	b, err := config.NewBroker(config.Values{Static: settings})
-	if err != nil {
-		return ""
-	}
-	for _, l := range b.Encrypted() {
-		_, err := ssl.Open(b.SSL(l), true)
-		if invalid, ok := errors.AsType[*ssl.Invalid](err); ok && strings.HasSuffix(invalid.Key, ".password") {
-			return invalid.Key
-		}
-	}
-	return ""
 }

@@ -2,16 +2,11 @@ package server
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
-	"software.sslmate.com/src/go-pkcs12"
-
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/container"
-	"github.com/troupe-broker/troupe/transport/ssl"
-	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
 // readVariables also returns the warnings, or the text of the error.
@@ -24,105 +19,75 @@ func readVariables(environ ...string) (b *config.Broker, said string) {
 	return b, fmt.Sprint(d.Warnings, b.Warnings())
 }
 
-func TestEachVariableIsReadInItsPlausibleFormat(t *testing.T) {
+func TestKafkaVariablesArePropertiesText(t *testing.T) {
+	const rules, users = "SSL_PRINCIPAL_MAPPING_RULES", "SUPER_USERS"
 	const plain = "PlainLoginModule required "
-	for name, c := range map[string]struct{ literal, escaped, refused []string }{
-		"SSL_PRINCIPAL_MAPPING_RULES": {
-			literal: []string{`RULE:^CN=(\w+),.*$/$1/`, `RULE:CN=(.*)\.x/$1/`, `RULE:CN=a\/b/a/`,
-				`RULE:CN=(\w+)\\, (\w+)/$1/`, "RULE:CN=(\\d+)/$1/,\r\nDEFAULT\r\n"},
-			escaped: []string{`RULE:CN=(\\w+)/$1/`, `RULE:CN=(.*)\\.x/$1/`, `RULE:CN=(.*)\\\\, x/$1/`,
-				"RULE:a/b/,\\\n DEFAULT", `RULE:^CN=(.*)\$/\$1/`, `RULE\:CN\=(.*)/$1/`},
-			refused: []string{`RULE:CN=(.*)\\, x/$1/`, `RULE:CN=(\\w+)\d/$1/`, `RULE:CN=((\\.|[^,])+).*/$1/`,
-				"RULE:CN=(\\\\w+)/$1/,\nDEFAULT", "RULE:CN=(\\w+)/$1/,\\\nDEFAULT"},
-		},
-		"LISTENER_NAME_PLAINTEXT_SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES": {
-			literal: []string{`RULE:[1:$1](\w+)s/\d//`}, escaped: []string{`RULE:[1:$1](\\w+)s/\\d//`},
-		},
-		"SUPER_USERS": {
-			literal: []string{`User:CN=Doe\, John,O=x`, `User:CORP\alice`, `User:CORP\tom`, `User:CORP\ulf`,
-				`User:CN=CORP\\alice`, `User:CN=a\,O\=b`, "User:a;\nUser:b\n"},
-			escaped: []string{`User:CN=Doe\\, John,O=x`, `User:CORP\\alice`, `User\:a`, `User:CN\=a`, `User:\u00e9`,
-				`User:CN=CORP\\\\alice`, "User:a;\\\n User:b", `User:a;\nUser:b`},
-			refused: []string{`User:CN=a\,O=b`, `User:CN=a\, b;User:CN=c\\, d`},
-		},
-		"SASL_JAAS_CONFIG": {
-			literal: []string{plain + "\r\n user_a=\"hunter2\";\r\n", plain + `user_a="hunter2\\x";`,
-				plain + `user_a="hunter2\"";`, plain + `user_a="hunter2\\";`, plain + "\nssl.key.password=hunter2;"},
-			escaped: []string{plain + "\\\n user_a=\"hunter2\";", plain + `user_a="hunter2\\\\x";`,
-				plain + `user_a=\"hunter2\";`, plain + `user_a="hunter2\\"";`, plain + `user_a="hunter2\\\"";`},
-		},
-		"SSL_KEYSTORE_KEY": {literal: []string{"-----BEGIN\nhunter2\n"}, escaped: []string{`-----BEGIN\nhunter2\n`}},
-
-		"SSL_KEY_PASSWORD": {literal: []string{`hunter2\`, `hunter2\user`, `hunter2\x`, "hunter2${a:b}"}},
-		"LISTENERS":        {literal: []string{"PLAINTEXT://:0,\nSASL_SSL://:0\n"}},
-		"BROKER_RACK":      {escaped: []string{`a\b`, `a\\b`, "a\nssl.key.password=hunter2"}},
-
-		"DELEGATION_TOKEN_SECRET_KEY": {escaped: []string{`hunter2\x`}},
+	for _, c := range []struct{ name, text, want string }{
+		{rules, `RULE:CN=(\\w+)/$1/`, `RULE:CN=(\w+)/$1/`},
+		{rules, "RULE:a/b/,\\\n DEFAULT", "RULE:a/b/,DEFAULT"},
+		{rules, `RULE:^CN=(.*)\$/\$1/`, `RULE:^CN=(.*)$/$1/`},
+		{rules, `RULE\:CN\=(.*)/$1/`, `RULE:CN=(.*)/$1/`},
+		{users, `User:CN=Doe\\, John,O=x`, `User:CN=Doe\, John,O=x`},
+		{users, `User:CORP\\tom`, `User:CORP\tom`},
+		{users, `User:\u00e9;\nUser:b`, "User:é;\nUser:b"},
+		{"SASL_JAAS_CONFIG", plain + "\\\n " + `user_a=\"x\\\\y\";`, plain + `user_a="x\\y";`},
+		{"SSL_KEYSTORE_KEY", `-----BEGIN\nx\n`, "-----BEGIN\nx\n"},
+		{"BROKER_RACK", `a\b`, "ab"},
+		{"BROKER_RACK", "a\nnum.io.threads=5", "a"},
 	} {
-		expect := func(text, want, format string) {
-			b, said := readVariables("KAFKA_"+name+"="+text, "TROUPE_CONFIG_ENVIRONMENT_FORMAT="+format,
-				"KAFKA_AUTHORIZER_CLASS_NAME="+config.StandardAuthorizer)
-			got := "refused"
-			if b != nil {
-				got, _ = config.Find(b.Values().Static, environmentKey(name))
+		b, said := readVariables("KAFKA_"+c.name+"="+c.text, "KAFKA_AUTHORIZER_CLASS_NAME="+config.StandardAuthorizer)
+		if b == nil {
+			t.Errorf("%q: %s", c, said)
+			continue
+		}
+		if got, _ := config.Find(b.Values().Static, environmentKey(c.name)); got != c.want {
+			t.Errorf("%q: got %q", c, got)
+		}
+	}
+}
+
+func TestALostBackslashStopsTheStartIfItChangesAccessOrDirectories(t *testing.T) {
+	for name, texts := range map[string][]string{
+		"SSL_PRINCIPAL_MAPPING_RULES": {`RULE:^CN=(\w+),.*$/$1/`, `RULE:CN=(.*)\.x/$1/`, `RULE:CN=a\/b/a/`,
+			`RULE:CN=(\\w+)\d/$1/`, `RULE:CN=a\\\.b/a/`, `RULE:CN=a\$b/a/`},
+		"SUPER_USERS": {`User:CN=Doe\, John,O=x`, `User:CORP\alice`, `User:CORP\tom`, `User:CN=a\,O\=b`, `User:a\$1`},
+		"LOG_DIRS":    {`/data\a`},
+
+		"LISTENER_NAME_PLAINTEXT_SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES": {`RULE:[1:$1](\w+)s/\d//`},
+		"CONFIG_PROVIDERS_ENV_PARAM_ALLOWLIST_PATTERN":                   {`A\.*`},
+	} {
+		for _, text := range texts {
+			b, said := readVariables("KAFKA_" + name + "=" + text)
+			if b != nil || !strings.Contains(said, "KAFKA_"+name+" has a single backslash") {
+				t.Errorf("%s=%s: %s", name, text, said)
 			}
-			if got != want || strings.Contains(said, "hunter2") ||
-				b == nil && !strings.Contains(said, "decides access") {
-				t.Errorf("%s=%s as %s: got %s, want %s: %s", name, text, format, got, want, said)
-			}
 		}
-		for _, text := range c.literal {
-			expect(text, text, "auto")
-		}
-		for _, text := range c.escaped {
-			parsed, _ := container.ReadText(name, text)
-			expect(text, parsed.Value, "auto")
-		}
-		for _, text := range c.refused {
-			expect(text, "refused", "auto")
-			expect(text, text, "literal")
+	}
+}
+
+func TestRetiredSettingsInVariablesStopTheStart(t *testing.T) {
+	for _, variable := range []string{"TROUPE_CONFIG_ENVIRONMENT_FORMAT=literal", "KAFKA_CONFIG_ENVIRONMENT_FORMAT=auto",
+		"KAFKA_LISTENER_NAME_PLAINTEXT_SSL_CLIENT_CERTIFICATE_STRICT=false"} {
+		b, said := readVariables(variable)
+		if b != nil || strings.Count(said, "then delete this setting") != 1 {
+			t.Errorf("%s: %s", variable, said)
 		}
 	}
 }
 
 func TestDoubtfulVariablesStartWithAWarning(t *testing.T) {
 	for variables, want := range map[string]string{
-		`KAFKA_BROKER_RACK=a\\b`:                  `literally it is 'a\\b', and as properties text 'a\b'`,
+		"KAFKA_BROKER_RACK=é":                     "Latin-1",
 		"KAFKA_BROKER_RACK=a|KAFKA_broker_rack=b": "both set broker.rack",
 		"KAFKA_SSL_KEY_PASSWORD=x${a:b}y":         "used literally",
 
-		"KAFKA_SOME_TOOL=a\nnum.io.threads=5|KAFKA_HOME=C:\\users\\": "further lines set num.io.threads",
-		"KAFKA_LISTENER_NAME_GONE_SASL_KERBEROS_SERVICE_NAME=kafka":  "no listener GONE",
+		"KAFKA_LISTENER_NAME_GONE_SASL_KERBEROS_SERVICE_NAME=kafka": "no listener GONE",
 
 		"KAFKA_LISTENERS=A_B://:0|" + protocolMap + "A_B:SSL|KAFKA_LISTENER_NAME_A_B_SSL_CLIENT_AUTH=none": "A__B",
 	} {
 		b, said := readVariables(strings.Split(variables, "|")...)
 		if b == nil || !strings.Contains(said, want) {
 			t.Errorf("%q: %s", variables, said)
-		}
-	}
-}
-
-func TestTheReadingThatOpensTheKeyStoreApplies(t *testing.T) {
-	own := ssltest.SelfSigned(t, "broker")
-	for _, c := range [][2]string{{`a\b`, `a\b`}, {`a\b`, `ab`}, {`a\\b`, `a\\b`}, {`a\\b`, `a\b`}} {
-		written, actual := c[0], c[1] // both the password and the file's name
-		store, err := pkcs12.Modern.Encode(own.TLS().PrivateKey, own.Leaf, nil, actual)
-		dir := t.TempDir() + "/"
-		if err == nil {
-			err = os.WriteFile(dir+actual, store, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, said := readVariables("KAFKA_LISTENERS=SSL://:0", "KAFKA_SSL_KEYSTORE_LOCATION="+dir+written,
-			"KAFKA_SSL_KEYSTORE_PASSWORD="+written, "KAFKA_LISTENER_NAME_SSL_SSL_KEY_PASSWORD="+written)
-		if b == nil {
-			t.Fatal(said)
-		}
-		_, err = ssl.Open(b.SSL(b.Listeners[0]), true)
-		if err != nil || strings.Contains(said, "PASSWORD is read literally") != (written == actual) {
-			t.Errorf("%s for %s: %v; %s", written, actual, err, said)
 		}
 	}
 }

@@ -21,8 +21,7 @@ func TestOnlyOtherImagesVariablesArePropertiesText(t *testing.T) {
 		if err != nil || b.String("ssl.key.password") != want {
 			t.Fatalf("%s: %v, %v", prefix, b, err)
 		}
-		warned := strings.Contains(fmt.Sprint(d.Warnings), prefix+"SSL_KEY_PASSWORD is read as properties text")
-		if warned == (prefix == "TROUPE_") || strings.Contains(fmt.Sprint(d.Warnings), "hunter2") {
+		if strings.Contains(fmt.Sprint(d.Warnings), "hunter2") {
 			t.Errorf("%s: warnings %v", prefix, d.Warnings)
 		}
 	}
@@ -34,7 +33,7 @@ func TestVariablesThatKafkaWouldMisreadAreRefusedAsPropertiesText(t *testing.T) 
 		"KAFKA_CFG_SSL_KEY_PASSWORD=a\nhunter2\\u": "KAFKA_CFG_SSL_KEY_PASSWORD has a malformed",
 		`KAFKA_SSL_KEY_PASSWORD=hunter2\`:          "ends with a backslash",
 	} {
-		_, err := BrokerSettings("", []string{variables}, []string{config.EnvironmentFormat + "=properties"})
+		_, err := BrokerSettings("", []string{variables}, nil)
 		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, "hunter2") {
 			t.Errorf("%q: %v", variables, err)
 		}
@@ -44,7 +43,7 @@ func TestVariablesThatKafkaWouldMisreadAreRefusedAsPropertiesText(t *testing.T) 
 func TestCredentialFilesArePropertiesText(t *testing.T) {
 	const words = "KAFKA_LISTENERS=SSL://:9093 KAFKA_SSL_KEYSTORE_FILENAME=k KAFKA_SSL_KEYSTORE_CREDENTIALS=c"
 	for text, want := range map[string]string{`a\\b` + "\n": `ssl.keystore.password=a\b;`,
-		"a\nb": "ssl.keystore.password=a\nb;"} {
+		"a\nb": "has several lines", "a\nnum.io.threads=5": "has several lines"} {
 		if got := inImage(t, words, mounted{"/etc/kafka/secrets/c": text}); !strings.Contains(got, want) {
 			t.Errorf("%q: %s", text, got)
 		}

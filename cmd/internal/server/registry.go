@@ -57,7 +57,6 @@ func (b *broker) registryServices() []node.Service {
 func (b *broker) registryHandler(n *node.Node) http.Handler {
 	return schemaregistry.NewHandler(schemaregistry.Config{
 		Store: n.Schemas(), Guard: registryGuard{}, ClusterID: n.ClusterID(), Version: shell.Version, Logger: b.log,
-		IgnoreNulls: b.settings.RegistryIgnoresNulls(),
 	})
 }
 

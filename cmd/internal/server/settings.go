@@ -64,11 +64,7 @@ func readSettings(h container.Host, file string, environ, flags []string, d *con
 		overrides = append(overrides, protocol.ConfigEntry{Key: key, Value: value})
 		pinnedDirs = pinnedDirs || key == "log.dirs"
 	}
-	h.Format, err = environmentFormat(slices.Concat(entries, readEnvironment(h, environ).settings, overrides))
-	if err != nil {
-		return nil, badSetting(err)
-	}
-	variables := readEnvironment(h, environ)
+	variables := ReadEnvironment(environ)
 	if variables.err != nil {
 		return nil, variables.err
 	}
@@ -79,9 +75,7 @@ func readSettings(h container.Host, file string, environ, flags []string, d *con
 	if *d, err = container.Translate(h, entries, pinnedDirs); err != nil {
 		return nil, resolved.Hide(deploymentFailure(err))
 	}
-	d.Readings = append(d.Readings, variables.readings...)
-	settlePasswords(d)
-	d.Warnings = slices.Concat(d.Warnings, variables.warnings, container.Warnings(d.Readings))
+	d.Warnings = append(d.Warnings, variables.warnings...)
 	for _, other := range mounted {
 		if other != filepath.Clean(file) {
 			d.Warnings = append(d.Warnings, config.Warning{Key: other, Text: other + " is ignored: using " + file})

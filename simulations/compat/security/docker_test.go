@@ -129,13 +129,8 @@ func TestVariablesMeanWhatTheyMeanInKafkasImage(t *testing.T) {
 		}
 		var kafka kafkaSettings
 		oracle.call(t, map[string]any{"dir": dir, "variables": variables}, &kafka)
-		strict := append(args, "--set="+config.EnvironmentFormat+"="+config.FormatProperties)
-		ours, log := startWithVariables(t, binary, variables, strict...)
+		ours, log := startWithVariables(t, binary, variables, args...)
 		outcome, err := compareVariables(kafka, ours, log)
-		if outcome == "same" { // then so is the default format
-			ours, log = startWithVariables(t, binary, variables, args...)
-			outcome, err = compareVariables(kafka, ours, log)
-		}
 		outcomes[outcome]++
 		if err != nil {
 			t.Errorf("%v\nvariables: %q\nlog: %s", err, variables, log)
@@ -164,8 +159,7 @@ func compareVariables(kafka kafkaSettings, ours map[string]string, log string) (
 	if kafka.Error != "" {
 		return "", fmt.Errorf("accepted, but Kafka fails with %s", kafka.Error)
 	}
-	for _, own := range []string{"log.dirs", "listeners", "http.listener", "memory.limit.bytes",
-		config.EnvironmentFormat} {
+	for _, own := range []string{"log.dirs", "listeners", "http.listener", "memory.limit.bytes"} {
 		delete(ours, own)
 	}
 	maps.DeleteFunc(kafka.UTF8, func(key, _ string) bool { return !config.Known(key) })

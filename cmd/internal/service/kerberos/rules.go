@@ -36,12 +36,6 @@ var (
 	parameter = regexp.MustCompile(`\$\d*`)
 )
 
-// CheckRules returns why a list is no value of sasl.kerberos.principal.to.local.rules, or nil.
-func CheckRules(list []string) error {
-	_, err := parseRules(list, "")
-	return err
-}
-
 func parseRules(list []string, defaultRealm string) (*rules, error) {
 	out := &rules{realm: defaultRealm}
 	for _, text := range list {
