@@ -163,7 +163,6 @@ func TestEachMirroredTopicFailsAndIsPromotedAlone(t *testing.T) {
 			m.await("mirror status BOTH", `keyless +failed .*INVALID_RECORD`)
 		}
 		m.run("", "mirror status BOTH", shell.ExitUnhealthy, `a\.b +failed`, `clash +failed`)
-		m.run("", "mirror status --exit-zero BOTH", 0, `a\.b +failed`, `clash +failed`)
 		m.run("", "mirror promote --wait 0s BOTH", shell.ExitUnhealthy, "nothing was promoted", `a\.b +failed`)
 		m.run("", "mirror pause --topics orders BOTH", shell.ExitUsage, "whole mirror")
 		m.run("", fmt.Sprint("mirror status BOTH --keep-offsets=", !m.keeps), shell.ExitUsage, "was started with")

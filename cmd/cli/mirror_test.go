@@ -17,18 +17,19 @@ func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line, want := range map[string]string{
-		"mirror /not/there":                     "no such file",
-		"mirror --from x:1":                     "needs a source and a target cluster",
-		"mirror " + file + " --from x:1":        "a file cannot be combined",
-		"mirror pause --topics a " + file:       "a file cannot be combined",
-		"mirror --to-config x " + file:          "a file cannot be combined",
-		"mirror --forward-only " + file:         "a file cannot be combined",
-		"mirror --from a:1 --to a:1":            "the same cluster",
-		"mirror --keep-offsets":                 "needs a source and a target cluster",
-		"mirror promote --keep-offsets " + file: "a file cannot be combined",
-		"mirror status":                         "needs a source and a target cluster",
-		"mirror promote " + file:                "--cluster b|c",
-		"mirror --from a:1 --to b:1 --topics (": "invalid or unsupported regular expression",
+		"mirror /not/there":                      "no such file",
+		"mirror --from x:1":                      "needs a source and a target cluster",
+		"mirror " + file + " --from x:1":         "a file cannot be combined",
+		"mirror pause --topics a " + file:        "a file cannot be combined",
+		"mirror --to-config x " + file:           "a file cannot be combined",
+		"mirror --mirrormaker-compatible":        "including retention",
+		"mirror --adopt-existing-topics " + file: "a file cannot be combined",
+		"mirror --from a:1 --to a:1":             "the same cluster",
+		"mirror --keep-offsets":                  "needs a source and a target cluster",
+		"mirror promote --keep-offsets " + file:  "a file cannot be combined",
+		"mirror status":                          "needs a source and a target cluster",
+		"mirror promote " + file:                 "--cluster b|c",
+		"mirror --from a:1 --to b:1 --topics (":  "invalid or unsupported regular expression",
 	} {
 		if _, stderr, code := runToEnd(t, "", line); code != shell.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q", line, code, stderr)

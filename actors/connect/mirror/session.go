@@ -79,7 +79,6 @@ func (f *flow) linkConfig(p pair) link.Config {
 		ExcludeTopic: f.topicExclusion, ExcludeGroup: f.groupExclusion, ExcludeSetting: f.settingExclusion,
 		Skip: link.Quotas | link.Users, Replicas: int16(f.config.Int("replication.factor")),
 		TargetDefaults: f.config.Text("use.defaults.from") != "source", ReadACLs: true, OptionalStore: true,
-		ForwardOnly: f.config.Bool(forwardOnly), Rewinding: f.warnOfRewind,
 	}
 	if !f.compatible() && cfg.Replicas < 0 {
 		cfg.Replicas = 0
@@ -91,11 +90,6 @@ func (f *flow) linkConfig(p pair) link.Config {
 		cfg.Skip |= link.ACLs
 	}
 	return cfg
-}
-
-func (f *flow) warnOfRewind(group, topic string) {
-	slog.Warn("the target follows a rewind or deletion of group offsets; with "+forwardOnly+"=true it keeps them, "+
-		"as in earlier releases", "cluster", f.source, "group", group, "topic", topic)
 }
 
 // checkSource is for tasks: only another cluster ends them.

@@ -223,10 +223,11 @@ func TestAMisspelledTaskCountIsReported(t *testing.T) {
 	}
 }
 
-func TestSettingsRestoreAdoptionAndForwardOnlyOffsets(t *testing.T) {
+func TestAnAdoptedTopicFollowsGroupOffsets(t *testing.T) {
 	t.Parallel()
 	w := flagWorld(t)
-	w.config[adoptExisting], w.config[forwardOnly] = "true", "true"
+	w.config[adoptExisting] = "true"
+	w.config["sync.group.offsets.forward.only"] = "true" // a stored connector may have this key
 	w.topic(w.a, "orders", 2)
 	w.topic(w.b, "orders", 1)
 	w.must(w.b.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
@@ -235,9 +236,7 @@ func TestSettingsRestoreAdoptionAndForwardOnlyOffsets(t *testing.T) {
 	w.run("MirrorSource")
 	w.until("the group is copied", func() bool { w.sync(); return w.at("shop", "orders") == 11 })
 	w.commit(w.a, "shop", "orders", 0)
-	if report := w.sync(); w.at("shop", "orders") != 11 || !strings.Contains(report, "rewound") {
-		t.Error(report)
-	}
+	w.until("the group is rewound", func() bool { w.sync(); return w.at("shop", "orders") <= 1 })
 }
 
 func TestRenamedCopiesCanBeInTheSourceCluster(t *testing.T) {

@@ -20,7 +20,6 @@ const (
 	keepOffsets      = "keep.offsets"
 	mirrorMakerRules = "mirrormaker.compatible"
 	adoptExisting    = "adopt.existing.topics"
-	forwardOnly      = "sync.group.offsets.forward.only"
 )
 
 // common are the settings of all three connectors. Source: MirrorConnectorConfig.
@@ -43,10 +42,6 @@ var common = connect.Settings{
 		Name: adoptExisting, Type: connect.Boolean, Default: "false", Importance: connect.Low, Group: topics,
 		Doc: "Whether a target topic that has other records gets the source's partitions, settings, ACLs and group " +
 			"offsets. The source's retention can then delete its records. No effect with keep.offsets.",
-	},
-	{
-		Name: forwardOnly, Type: connect.Boolean, Default: "false", Importance: connect.Low, Group: groups,
-		Doc: "Whether group offsets stay on the target when they are rewound or deleted on the source.",
 	},
 	{Name: "topics", Type: connect.List, Default: ".*", Importance: connect.High, Group: topics, Valid: expressions, Doc: "Topics to replicate: names and regular expressions."},
 	{Name: "topics.exclude", Type: connect.List, Default: `mm2.*\.internal, .*\.replica, __.*`, Importance: connect.High, Group: topics, Valid: expressions, Doc: "Topics to exclude: names and regular expressions."},

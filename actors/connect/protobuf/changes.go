@@ -20,9 +20,6 @@ const (
 	Unknown Change = "has fields that its schema lacks, which are left out"
 	Nanos   Change = "has digits below milliseconds, which JSON and Avro leave out"
 	Oneof   Change = "is read as one field for each member, unlike Confluent's default; see flatten.unions"
-
-	Annotated Change = "is read as the decimal, int8 or int16 that confluent.field_meta names, and by release " +
-		"3284c55b as a struct or int32; set use.field.meta to true for the former, or to false for the latter"
 )
 
 // Changes is told of each Change, with the field or message. It may be nil.

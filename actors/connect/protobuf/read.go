@@ -23,17 +23,7 @@ func (r *Reader) Notify(c Changes) { r.changes = &c }
 
 // NewReader fails for a message that can contain itself, or is too large.
 func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
-	return newReader(message, true)
-}
-
-// NewPlainReader is NewReader for a reader that ignores confluent.field_meta: a decimal is a struct, and an int8 or
-// int16 is an int32.
-func NewPlainReader(message protoreflect.MessageDescriptor) (*Reader, error) {
-	return newReader(message, false)
-}
-
-func newReader(message protoreflect.MessageDescriptor, fieldMeta bool) (*Reader, error) {
-	all := schemas{seen: map[protoreflect.FullName]*connect.Schema{}, fieldMeta: fieldMeta}
+	all := schemas{seen: map[protoreflect.FullName]*connect.Schema{}}
 	schema, err := all.message(message)
 	if err == nil {
 		err = schema.CheckSize()
@@ -70,8 +60,7 @@ var scalars = map[protoreflect.Kind]*connect.Schema{
 
 // schemas derives the schemas of messages.
 type schemas struct {
-	seen      map[protoreflect.FullName]*connect.Schema // nil while one is being derived
-	fieldMeta bool                                      // confluent.field_meta applies
+	seen map[protoreflect.FullName]*connect.Schema // nil while one is being derived
 }
 
 func (all schemas) message(m protoreflect.MessageDescriptor) (*connect.Schema, error) {
@@ -118,7 +107,7 @@ func (all schemas) field(f protoreflect.FieldDescriptor) (*connect.Schema, error
 
 // single is the schema of one value of a field, which may have many.
 func (all schemas) single(f protoreflect.FieldDescriptor) (*connect.Schema, error) {
-	if s := annotated(f); s != nil && all.fieldMeta {
+	if s := annotated(f); s != nil {
 		return s, nil
 	}
 	if f.Message() != nil {
@@ -191,7 +180,6 @@ func readMap[K comparable](r *reading, s *connect.Schema, f protoreflect.FieldDe
 func (r *reading) single(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	switch v := v.Interface().(type) {
 	case protoreflect.Message:
-		r.changes.note(s.Name == connect.DecimalName, Annotated, f)
 		value := r.message(s, v)
 		t, isTime := value.(time.Time)
 		r.changes.note(isTime && t.Nanosecond()%1e6 != 0, Nanos, f)
@@ -202,7 +190,6 @@ func (r *reading) single(s *connect.Schema, f protoreflect.FieldDescriptor, v pr
 		}
 		return strconv.Itoa(int(v))
 	case int32:
-		r.changes.note(s.Type != connect.TypeInt32, Annotated, f)
 		return r.checked(narrow(s, v))
 	case uint32:
 		return int64(v)

@@ -26,8 +26,6 @@ var Protobuf = connect.ConverterPlugin{
 		{Name: "schema.registry.url", Type: connect.List, Importance: connect.High, Doc: "URLs of the registry, in place of a file."},
 		{Name: "flatten.unions", Type: connect.Boolean,
 			Doc: "The members of a oneof are always fields of their message; true confirms that, and ends a warning."},
-		{Name: "use.field.meta", Type: connect.Boolean,
-			Doc: "Read decimals, int8 and int16 as confluent.field_meta declares them. Default: true, with a warning."},
 		{Name: "count.map.entries", Type: connect.Boolean,
 			Doc: "Number nested messages as the Python client does. Default: false, with a warning where it matters."},
 	}, login...),
@@ -41,12 +39,8 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 		return nil, errors.New("set exactly one of schema.file and schema.registry.url")
 	}
 	w := &warnings{seen: map[warning]bool{}, confirmed: map[protobuf.Change]bool{
-		protobuf.Oneof: config.Bool("flatten.unions"), protobuf.Annotated: config.Bool("use.field.meta"),
+		protobuf.Oneof: config.Bool("flatten.unions"),
 	}}
-	newReader := protobuf.NewReader
-	if config.Text("use.field.meta") != "" && !config.Bool("use.field.meta") {
-		newReader = protobuf.NewPlainReader
-	}
 	if path == "" {
 		client, err := newClient(config, isKey)
 		if err == nil && config.Bool("count.map.entries") {
@@ -54,7 +48,7 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 		}
 		return &framed{
 			warnings: w, client: client, name: name, written: map[string]target{}, read: map[reference]*messages{},
-			newReader: newReader, numberingChosen: config.Text("count.map.entries") != "",
+			numberingChosen: config.Text("count.map.entries") != "",
 		}, err
 	}
 	files, err := protobuf.Load(path, config.List("schema.import.paths"))
@@ -66,7 +60,7 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 		return nil, fmt.Errorf("schema.message: %w", err)
 	}
 	c := &bare{warnings: w, message: message}
-	c.reader, c.unreadable = newReader(message)
+	c.reader, c.unreadable = protobuf.NewReader(message)
 	c.reader.Notify(w.note)
 	return c, nil
 }
@@ -122,7 +116,6 @@ type framed struct {
 	written map[string]target // by topics
 	read    map[reference]*messages
 
-	newReader       func(protoreflect.MessageDescriptor) (*protobuf.Reader, error)
 	numberingChosen bool
 }
 
@@ -183,7 +176,7 @@ func (c *framed) readMessage(m *messages, payload []byte) (connect.Data, error) 
 	}
 	r, ok := m.readers[message.FullName()]
 	if !ok {
-		if r, err = c.newReader(message); err != nil {
+		if r, err = protobuf.NewReader(message); err != nil {
 			return connect.Data{}, err
 		}
 		r.Notify(c.note)

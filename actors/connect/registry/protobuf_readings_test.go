@@ -23,9 +23,8 @@ func TestProtobufWarnsOfTwoReadingsUntilASettingChoosesOne(t *testing.T) {
 		{"", "", nested, "deleted=7", "it is Event.Created"},
 		{"count.map.entries", "false", nested, "deleted=7", ""},
 		{"count.map.entries", "true", nested, "created=7", ""},
-		{"", "", price, "d=2.5", "use.field.meta"},
-		{"use.field.meta", "true", price, "d=2.5", ""},
-		{"use.field.meta", "false", price, "scale=1", ""},
+		{"", "", price, "d=2.5", ""},
+		{"use.field.meta", "false", price, "d=2.5", ""}, // a stored connector may have this key
 		{"flatten.unions", "false", either, "n=1", "flatten.unions"},
 	} {
 		converter, err := Protobuf.New(connect.Config{"schema.registry.url": registry.URL(), c.key: c.value}, false)

@@ -32,7 +32,7 @@ func environment(params connect.Config, _ bool) (provider, error) {
 		}
 		if expression == "" {
 			return "", errors.New("not allowed by the empty allowlist.pattern, which allows no variable: " +
-				"to allow all, as earlier releases did, set it to .*")
+				"to allow all, set it to .*")
 		}
 		if !allowed.MatchString(key) {
 			return "", fmt.Errorf("not allowed by allowlist.pattern %s", expression)

@@ -60,6 +60,7 @@ func Command(a *shell.App) *cobra.Command {
 		Args:    shell.ArgCount(0, 1, "one file"),
 	}
 	m.register(cmd.PersistentFlags())
+	cmd.SetFlagErrorFunc(flagProblem)
 	cmd.Flags().BoolVar(&resume, "resume", false, "resume a mirror that was paused or promoted")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && cmd.Flags().NFlag() == 0 {
@@ -73,9 +74,6 @@ func Command(a *shell.App) *cobra.Command {
 			if f.Refused {
 				return problem.Usage("remove it from the file", "%s", f.Message)
 			}
-		}
-		if len(args) == 0 {
-			warnOfRules(a, cmd)
 		}
 		ctx, stop := shell.UntilHangup(cmd.Context())
 		defer stop()

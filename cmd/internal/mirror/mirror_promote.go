@@ -103,7 +103,7 @@ func (p promotion) failure() *problem.Error {
 	case !p.Promoted:
 		return &problem.Error{What: "nothing was promoted", Why: what, Kind: problem.Unhealthy,
 			Next: "resolve what is listed, let the mirror catch up, and repeat; --force accepts the loss and " +
-				"promotes anyway, as earlier releases did"}
+				"promotes anyway"}
 	case p.Unknown != "" || len(p.Records)+len(p.Groups)+len(p.Items.Differences()) > 0:
 		return &problem.Error{What: "possible data loss", Why: what, Kind: problem.Unhealthy,
 			Next: "keep the source's data; unless the mirror keeps offsets, 'troupe mirror --resume' copies the rest"}

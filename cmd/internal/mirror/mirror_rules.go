@@ -1,8 +1,8 @@
 package mirror
 
 import (
+	"errors"
 	"maps"
-	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -12,53 +12,36 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const compatibleFlag = "mirrormaker-compatible"
-
-// ruleFlags select what a mirror without a file copies. Each stands for a connector setting.
-var ruleFlags = []struct{ flag, key, usage string }{
-	{compatibleFlag, "mirrormaker.compatible",
-		"use MirrorMaker 2's filters, and the target's default settings and replication factor"},
-	{"adopt-existing-topics", "adopt.existing.topics",
-		"treat target topics that have other records as copies; the source's retention then applies to them"},
-	{"forward-only", "sync.group.offsets.forward.only",
-		"keep group offsets on the target when they are rewound or deleted on the source"},
-}
+const adoptFlag, adoptKey = "adopt-existing-topics", "adopt.existing.topics"
 
 // completeCopy are the settings in which a mirror without a file differs from MirrorMaker 2.
 var completeCopy = connect.Config{
-	"use.defaults.from": "source", "topics.exclude": "", "groups.exclude": "", "config.properties.exclude": "",
+	"mirrormaker.compatible": "false", "use.defaults.from": "source",
+	"topics.exclude": "", "groups.exclude": "", "config.properties.exclude": "",
 }
 
 func registerRules(f *pflag.FlagSet) {
-	for _, r := range ruleFlags {
-		f.Bool(r.flag, false, r.usage)
-	}
+	f.Bool(adoptFlag, false,
+		"treat target topics that have other records as copies; the source's retention then applies to them")
 }
 
-// addRules adds the settings that the flags stand for.
+// addRules adds the settings of a mirror without a file.
 func addRules(file connect.Config, cmd *cobra.Command) {
-	for _, r := range ruleFlags {
-		on, _ := cmd.Flags().GetBool(r.flag) // the flag exists
-		if on || r.flag == compatibleFlag {  // a process of an earlier release does not know the others
-			file[r.key] = strconv.FormatBool(on)
-		}
-		if !on && r.flag == compatibleFlag {
-			maps.Copy(file, completeCopy)
-		}
+	maps.Copy(file, completeCopy)
+	if on, _ := cmd.Flags().GetBool(adoptFlag); on { // the flag exists
+		file[adoptKey] = "true"
 	}
 }
 
 // refuseRules is for a mirror with a file.
 func refuseRules(cmd *cobra.Command) error {
-	for _, r := range ruleFlags {
-		if cmd.Flags().Changed(r.flag) {
-			return problem.Usage("set "+r.key+" in the file", "a file cannot be combined with --%s", r.flag)
-		}
+	if cmd.Flags().Changed(adoptFlag) {
+		return problem.Usage("set "+adoptKey+" in the file", "a file cannot be combined with --%s", adoptFlag)
 	}
 	return nil
 }
 
-// adoptRules gives a subcommand the rules with which the mirror was started, by any release.
+// adoptRules gives a subcommand the rules with which the mirror was started.
 func adoptRules(config, stored connect.Config) {
 	adopt := func(key string) {
 		delete(config, key)
@@ -66,20 +49,20 @@ func adoptRules(config, stored connect.Config) {
 			config[key] = value
 		}
 	}
-	for _, r := range ruleFlags {
-		adopt(r.key)
-	}
+	adopt(adoptKey)
 	for key := range completeCopy {
 		adopt(key)
 	}
 }
 
-func warnOfRules(a *shell.App, cmd *cobra.Command) {
-	if !cmd.Flags().Changed(compatibleFlag) {
-		a.Say("warning: --from and --to copy the source's replication factors and effective settings, and filter no "+
-			"topics or groups; earlier releases used the target's defaults and MirrorMaker 2's filters. --%[1]s "+
-			"selects those, and --%[1]s=false ends this warning", compatibleFlag)
+// flagProblem gives the upgrade step for the removed flag that decided the retention of copies.
+func flagProblem(cmd *cobra.Command, err error) error {
+	const removed = "mirrormaker-compatible"
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == removed {
+		return problem.Usage("without it, --from and --to copy all topics and groups with the source's settings, "+
+			"including retention; for MirrorMaker 2's rules, use a file", "--%s was removed", removed)
 	}
+	return shell.FlagProblem(cmd, err)
 }
 
 // warnOfUnused names a global connection flag that applies to no side. Scripts may pass it to every command.

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-func TestTheCompatibleFlagAndAnOlderMirrorKeepMirrorMakersDefaults(t *testing.T) {
+func TestSubcommandsUseTheRulesOfTheStoredMirror(t *testing.T) {
 	rules := func(args ...string) connect.Config {
 		cmd, out := &cobra.Command{}, connect.Config{}
 		registerRules(cmd.Flags())
@@ -19,15 +19,12 @@ func TestTheCompatibleFlagAndAnOlderMirrorKeepMirrorMakersDefaults(t *testing.T)
 		addRules(out, cmd)
 		return out
 	}
-	if got := rules("--" + compatibleFlag); !maps.Equal(got, connect.Config{"mirrormaker.compatible": "true"}) {
+	got := rules("--" + adoptFlag)
+	if got["use.defaults.from"] != "source" || got["mirrormaker.compatible"] != "false" || !got.Bool(adoptKey) {
 		t.Error(got)
 	}
-	got := rules("--forward-only")
-	if got["use.defaults.from"] != "source" || !got.Bool("sync.group.offsets.forward.only") {
-		t.Error(got)
-	}
-	adoptRules(got, connect.Config{})
-	if len(got) > 0 {
+	adoptRules(got, connect.Config{"mirrormaker.compatible": "true", "sync.group.offsets.forward.only": "true"})
+	if !maps.Equal(got, connect.Config{"mirrormaker.compatible": "true"}) {
 		t.Error(got)
 	}
 }

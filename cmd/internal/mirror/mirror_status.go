@@ -132,7 +132,7 @@ func (v mirrorView) failure() error {
 		return nil
 	}
 	return &problem.Error{What: v.Source + "->" + v.Target + " is unhealthy", Why: oneLine(why), Kind: problem.Unhealthy,
-		Next: "resolve it; with --exit-zero the exit code is 0 instead of 4, as in earlier releases"}
+		Next: "resolve the failures in the report"}
 }
 
 const statusHelp = `Show mirrored topics, lag, group offsets, and what is left out. The mirror need not be running.
@@ -182,7 +182,6 @@ func mirrorStatus(a *shell.App, m *mirrorFlags) *cobra.Command {
 		Use: "status FILE", Short: "Show mirrored topics, lag and group offsets", Args: shell.ArgCount(0, 1, "the mirror file"),
 		Long: statusHelp,
 	}
-	exitZero := cmd.Flags().Bool("exit-zero", false, "exit with 0 even if the report shows a failure")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (out mirrorViews, err error) {
 		flows, err := m.flows(a, cmd, args)
 		if err != nil {
@@ -209,9 +208,6 @@ func mirrorStatus(a *shell.App, m *mirrorFlags) *cobra.Command {
 			out = append(out, v)
 			return err
 		})
-		if *exitZero {
-			return out, err
-		}
 		for _, v := range out {
 			err = cmp.Or(err, v.failure())
 		}

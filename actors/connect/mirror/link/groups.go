@@ -147,7 +147,6 @@ func (l *Link) decidePositions(ctx context.Context, work []*groupTopic, apply bo
 	for _, g := range work {
 		g.Partitions = logsOf(lanes[g.pair.name])
 		g.Decision = g.Decide()
-		l.limitRewind(g, apply)
 		if apply || !g.Follow || g.State == Failed {
 			continue
 		}
@@ -157,20 +156,6 @@ func (l *Link) decidePositions(ctx context.Context, work []*groupTopic, apply bo
 		} else if why := g.Difference(g.Want); why != "" {
 			g.State, g.Reason = Pending, why
 		}
-	}
-}
-
-// limitRewind applies Config.ForwardOnly to a decision.
-func (l *Link) limitRewind(g *groupTopic, apply bool) {
-	switch furthest := g.Furthest(g.Want); {
-	case !g.Follow || maps.Equal(furthest, g.Want):
-	case l.ForwardOnly:
-		g.Want = furthest
-		if g.State == Copied {
-			g.State, g.Reason = Changed, "it was rewound or deleted on the source, and the target does not follow that"
-		}
-	case apply && l.Rewinding != nil:
-		l.Rewinding(g.group.Name, g.pair.name)
 	}
 }
 

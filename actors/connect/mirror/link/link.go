@@ -62,10 +62,6 @@ type Config struct {
 	AdoptEmpty func(topic string) bool
 	// ACLsUnchanged also copies the ALLOW rules that cover the target's own topics. It has no effect with ReadACLs.
 	ACLsUnchanged bool
-	// ForwardOnly keeps group offsets on the target when the source rewinds or deletes them. Otherwise Rewinding is
-	// called before the target follows.
-	ForwardOnly bool
-	Rewinding   func(group, topic string)
 }
 
 // Link joins two clusters. Its methods can be called concurrently.

@@ -167,7 +167,6 @@ func (l *Link) lastPositions(ctx context.Context, v *view, out *Outcome) error {
 			return fmt.Errorf("group %s: %w", name, target.Err)
 		}
 		g.Decision = g.Decide()
-		l.limitRewind(g, true)
 		if g.Follow {
 			work = append(work, g)
 		}

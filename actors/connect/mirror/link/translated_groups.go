@@ -115,7 +115,6 @@ func (t *Translated) decidePositions(ctx context.Context, work []*groupTopic, ap
 		g.Decision = groupoffsets.TranslatedFacts{
 			Facts: g.Facts, Translated: t.translate(ctx, g), MirrorMaker: t.MirrorMaker,
 		}.Decide()
-		t.Link.limitRewind(g, apply)
 		for p, at := range g.Want {
 			if g.Follow {
 				t.wanted[groupPartition{g.group.Name, Partition{Topic: g.pair.remote, Partition: p}}] = at.Offset

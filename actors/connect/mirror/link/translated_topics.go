@@ -61,7 +61,7 @@ func (v verdict) item(p *pair) Item {
 		"the topic; "+adoptAdvice, p.remote)
 }
 
-const adoptAdvice = "adopt.existing.topics=true or --adopt-existing-topics makes it a copy, as in earlier releases"
+const adoptAdvice = "adopt.existing.topics=true or --adopt-existing-topics makes it a copy"
 
 // createTopics creates the missing copies, which then follow. It reports those that are still missing.
 func (t *Translated) createTopics(ctx context.Context, v *claimView, apply bool) (Items, error) {

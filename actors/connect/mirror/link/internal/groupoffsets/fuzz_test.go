@@ -35,7 +35,7 @@ func FuzzRecord(f *testing.F) {
 				t.Errorf("partition %d gets offset %d, which the copy lacks", p, at.Offset)
 			}
 		}
-		facts.Difference(facts.Furthest(d.Want))
+		facts.Difference(d.Want)
 		TranslatedFacts{Facts: facts, Translated: target}.Decide()
 	})
 }

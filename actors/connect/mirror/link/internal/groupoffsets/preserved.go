@@ -146,18 +146,6 @@ func (f Facts) Decide() Decision {
 	return d
 }
 
-// Furthest returns want with the target's positions where those are further, or are the only ones.
-func (f Facts) Furthest(want clusterapi.Positions) clusterapi.Positions {
-	out := clusterapi.Positions{}
-	maps.Copy(out, want)
-	for p, has := range f.Target {
-		if at, ok := want[p]; !ok || at.Offset < has.Offset {
-			out[p] = has
-		}
-	}
-	return out
-}
-
 func (f Facts) Compare(p int32) string {
 	show := func(all clusterapi.Positions) string {
 		if at, ok := all[p]; ok {
