@@ -23,8 +23,6 @@ type Network struct {
 	TLS *tls.Config
 	// Proxy defaults to the one that HTTP_PROXY, HTTPS_PROXY and NO_PROXY select.
 	Proxy func(*http.Request) (*url.URL, error)
-	// DirectFirst uses the proxy only if a direct connection fails.
-	DirectFirst bool
 	// Dial replaces TCP. DialTLS replaces TCP and the handshake for https, and needs Proxy to be Direct.
 	Dial, DialTLS func(ctx context.Context, network, address string) (net.Conn, error)
 	// HeaderTimeout, unless 0, bounds the wait for the headers of a response.
@@ -60,9 +58,6 @@ func NewTransport(n Network) http.RoundTripper {
 	}
 	if n.Dial == nil {
 		t.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
-	}
-	if n.DirectFirst {
-		return newDirectFirst(t)
 	}
 	return t
 }

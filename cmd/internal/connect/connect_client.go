@@ -93,9 +93,7 @@ func (w *WorkerClient) prepare(method string, path []string, query string,
 			return worker, request, err
 		}
 	}
-	worker, err = connectors.NewWorker(at, connectors.WorkerOptions{
-		TLS: w.App.TLS.Current, DirectFirst: true, FollowRedirects: true,
-	})
+	worker, err = connectors.NewWorker(at, connectors.WorkerOptions{TLS: w.App.TLS.Current, FollowRedirects: true})
 	return worker, request, err
 }
 

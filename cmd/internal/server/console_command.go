@@ -132,7 +132,7 @@ func workerUpstream(a *shell.App, address string) (u adminapi.Upstream, _ error)
 	}
 	at.User = nil // errors show the URL
 	u.URL = at.String
-	u.Transport = httpclient.ForHost(at.Hostname(), httpclient.Network{TLS: secure(), DirectFirst: true})
+	u.Transport = httpclient.ForHost(at.Hostname(), httpclient.Network{TLS: secure()})
 	return u, nil
 }
 

@@ -26,8 +26,6 @@ func ParseAddress(address string) (_ *url.URL, ok bool) {
 type WorkerOptions struct {
 	// TLS, unless nil, is called for an https URL.
 	TLS func() (*tls.Config, error)
-	// DirectFirst is that of httpclient.Network. It applies together with TLS.
-	DirectFirst bool
 	// Timeout and FollowRedirects are those of httpclient.Options.
 	Timeout         time.Duration
 	FollowRedirects bool
@@ -43,7 +41,7 @@ func NewWorker(at *url.URL, o WorkerOptions) (Worker, error) {
 		if err != nil {
 			return Worker{}, err
 		}
-		network := httpclient.Network{TLS: secure, SingleUse: true, DirectFirst: o.DirectFirst}
+		network := httpclient.Network{TLS: secure, SingleUse: true}
 		transport = httpclient.ForHost(at.Hostname(), network)
 	}
 	if o.RebalanceWait > 0 {
@@ -71,7 +69,11 @@ func (t rebalanceRetry) RoundTrip(r *http.Request) (*http.Response, error) {
 		if !sleep.For(r.Context(), rebalancePoll) {
 			return nil, r.Context().Err()
 		}
-		r, err = httpclient.Rewind(r)
+		if r.GetBody == nil {
+			continue
+		}
+		r = r.Clone(r.Context())
+		r.Body, err = r.GetBody()
 		if err != nil {
 			return nil, err
 		}
