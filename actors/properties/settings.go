@@ -11,7 +11,7 @@ import (
 )
 
 // Settings is [Parse] for files of settings rather than secrets. As in Kafka, values are trimmed (an escaped space
-// stays) and a line that is not UTF-8 is Latin-1. Invisible characters that would hide a setting are errors.
+// stays). A setting that is not UTF-8 is an error, as are invisible characters that would hide a setting.
 func Settings(text string) ([]Entry, error) { return parse(text, true) }
 
 // SettingsMap returns the result of [Settings] by key.
@@ -22,7 +22,7 @@ var verbatim = regexp.MustCompile(`^((metadata\.)?log\.dirs?|peer\.(client\.)?se
 
 // splitSetting splits and cleans a logical line. The text that follows it is rest.
 func splitSetting(line, rest string) (key, value string, err error) {
-	key, value = splitProperty(textfile.Latin1(line))
+	key, value = splitProperty(line)
 	if after := unindent(value); after != value && strings.IndexAny(after, "=:") == 0 {
 		return "", "", errors.New("invisible character before the separator; remove it")
 	}
@@ -40,8 +40,10 @@ func splitSetting(line, rest string) (key, value string, err error) {
 		return "", "", errors.New(`white space after the backslash that continues the line; remove it, or write \u0020`)
 	}
 	if verbatim.MatchString(key) {
-		_, value = splitProperty(line)
 		return key, value, nil
+	}
+	if !utf8.ValidString(line) {
+		return "", "", textfile.ErrNotUTF8
 	}
 	return key, trim(value), nil
 }

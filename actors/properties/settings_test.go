@@ -10,7 +10,8 @@ func TestSettings(t *testing.T) {
 	for text, want := range map[string]string{
 		"\xff\xfea\x00=\x001\x00\r\x00\n\x00":                "[{a 1}]",
 		"\u00a0\u200ba\u00a0=\u00a01 \t\n\xa0# c\n\ufeffb=2": "[{a 1} {b 2}]",
-		"a=gr\xfcn\x80\nb=grün":                              "[{a grün€} {b grün}]",
+		"# gr\xfcn\nb=grün":                                  "[{b grün}]",
+		"b=grün\na=gr\xfcn":                                  "line 2: not UTF-8",
 		"a=1\\  \nb=2\\u0020":                                "[{a 1 } {b 2 }]",
 		"log.dirs=/\xfc\npeer.secret=\xfc":                   "[{log.dirs /\xfc} {peer.secret \xfc}]",
 		"\na\u200bb=1":                                       "line 2: the key has the invisible character U+200B",

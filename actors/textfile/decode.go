@@ -1,9 +1,9 @@
 // Package textfile decodes the text files that people save with editors, shells and spreadsheets. It is pure: callers
 // open the files and bound their size.
 //
-// Text is UTF-8, UTF-16 or UTF-32. A line ends with LF, CRLF, CR or the end of the input. A byte order mark (BOM) at
-// the start of any line is dropped, because concatenated files have one each. Undecodable input is an [Error] and never
-// becomes U+FFFD. Decoding errors quote no text, since files hold secrets.
+// Text is UTF-8, or UTF-16 if it starts with that byte order mark (BOM). A line ends with LF, CRLF, CR or the end of
+// the input. A BOM at the start of any line is dropped, because concatenated files have one each. Undecodable input is
+// an [Error] and never becomes U+FFFD. Decoding errors quote no text, since files hold secrets.
 package textfile
 
 import (
@@ -13,8 +13,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 )
 
 // Error locates a fault in a file.
@@ -46,7 +44,8 @@ func DecodeLegacy(name string, data []byte) (string, error) { return decode(name
 func decode(name string, data []byte, legacy bool) (string, error) {
 	var out strings.Builder
 	out.Grow(len(data))
-	split := Splitter{Encoding: guess(data)}
+	var split Splitter
+	split.Encoding, _ = Detect(data)
 	for number := 1; len(data) > 0; number++ {
 		raw, size, ended := split.Cut(data)
 		line, err := split.Encoding.Line(raw)
@@ -66,22 +65,6 @@ func decode(name string, data []byte, legacy bool) (string, error) {
 		}
 	}
 	return out.String(), nil
-}
-
-// Latin1 returns valid UTF-8 unchanged and decodes anything else as Windows-1252: Latin-1 with printable characters in
-// place of most of its upper control codes.
-func Latin1(s string) string {
-	if utf8.ValidString(s) {
-		return s
-	}
-	out := make([]rune, len(s))
-	for i := range out {
-		out[i] = charmap.Windows1252.DecodeByte(s[i])
-		if out[i] == utf8.RuneError {
-			out[i] = rune(s[i])
-		}
-	}
-	return string(out)
 }
 
 // Invisible reports whether r is white space, including no-break spaces, or a zero-width format character.

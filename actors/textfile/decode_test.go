@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 )
 
 func streamed(in io.Reader) (text string, err error) {
@@ -23,17 +22,21 @@ func streamed(in io.Reader) (text string, err error) {
 }
 
 func TestVariantsGiveTheCleanText(t *testing.T) {
-	const clean = "a=grün\n\n 上😀\u0d0a\u00a0\nlast\n"
+	const clean = "a=grün\n\n 上😀\ufffd\u0d0a\u00a0\nlast\n"
 	for _, e := range []encoding.Encoding{
 		unicode.UTF8, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
-		unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM),
-		utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM),
+		unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
 	} {
 		for _, ending := range []string{"\n", "\r\n", "\r", "\r\n" + bom} {
 			text := strings.ReplaceAll(clean, "\n", ending)
 			for _, text := range []string{text, bom + text} {
 				data, _ := e.NewEncoder().Bytes([]byte(text))
-				if got, err := Decode("f", data); got != clean || err != nil {
+				got, err := Decode("f", data)
+				if e != unicode.UTF8 && !strings.HasPrefix(text, bom) {
+					if !errors.Is(err, ErrEncoding) {
+						t.Errorf("Decode(%q) = %q, %v", data, got, err)
+					}
+				} else if got != clean || err != nil {
 					t.Errorf("Decode(%q) = %q, %v", data, got, err)
 				}
 			}
@@ -52,11 +55,13 @@ func TestVariantsGiveTheCleanText(t *testing.T) {
 func TestErrorsNameFileLineAndCause(t *testing.T) {
 	for data, want := range map[string]string{
 		"a\r\ngr\xfcn":                  "f: line 2: not UTF-8",
-		"a\n\xff\xfeb\x00\n\x00":        "f: line 2: UTF-16",
-		"a\nb\x00c\x00\n\x00":           "f: line 2: UTF-16",
+		"a\n\xff\xfeb\x00\n\x00":        "f: line 2: NUL byte (UTF-16",
+		"a\nb\x00c\x00\n\x00":           "f: line 2: NUL byte (UTF-16",
 		"\xff\xfea\x00\n\x00b":          "f: line 2: invalid or truncated UTF-16LE",
 		"\xff\xfe\x3d\xd8a\x00":         "f: line 1: invalid or truncated UTF-16LE",
 		"\xff\xfea\x00\n\x00b=true\r\n": "f: line 2: UTF-8 appended",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "f: line 1: NUL byte",
+		"\x00\x00\xfe\xff\x00\x00\x00a": "f: line 1: NUL byte",
 	} {
 		_, whole := Decode("f", []byte(data))
 		_, stream := streamed(strings.NewReader(data))

@@ -9,20 +9,36 @@ import (
 
 func TestJSON(t *testing.T) {
 	for text, want := range map[string]string{
-		"// c\n{\u00a0\"a\":/*\n*/[\"//#\\\"\",],}": `{"a":["//#\""]}`,
-		`{"a":1,"a":1,"_comment":1,"_comment":2}`:   `{"a":1,`,
-		`{"a":"\ud83d\ude00\\ud800"}`:               `{"a":"\ud83d`,
-		"{\"c\":{\"a\":1,\n\"a\":2}}":               `f: line 2: duplicate key "a"`,
-		"{}\n\n{}":                                  "f: line 3: unexpected data",
-		"{}\n}":                                     "f: line 2: invalid JSON",
-		"{\n\"a\":\"\\ud800\"}":                     "f: line 2: a \\uXXXX escape",
-		"{\n“a”:1}":                                 "f: line 2: invalid JSON: invalid character '“'",
-		"{\n/* open":                                "f: line 2: invalid JSON",
+		"// c\n{\"a\":/*\n*/[\"//#\\\"\",],}": `{"a":["//#\""]}`,
+		`{"a":1,"a":1}`:                       `f: line 1: duplicate key "a"`,
+		"{} // c":                             "{}",
+		"# c\n{}":                             "f: line 1: invalid JSON: invalid character '#'",
+		"// c\n{\n\"a\":hunter2}":             "f: line 3: invalid JSON: invalid string, number or word",
+		"{\"a\":\n\"\\ud800\"} // c":          "f: line 2: a \\uXXXX escape",
+		`{"a":` + strings.Repeat("[", 1<<22):  "f: line 1: invalid JSON: exceeded max depth",
+		`{"a":"\ud83d\ude00\\ud800"}`:         `{"a":"\ud83d`,
+		"{\"c\":{\"a\":1,\n\"a\":2}}":         `f: line 2: duplicate key "a"`,
+		"{}\n\n{}":                            "f: line 3: unexpected data",
+		"{}\n}":                               "f: line 2: invalid JSON",
+		"{\n\"a\":\"\\ud800\"}":               "f: line 2: a \\uXXXX escape",
+		"{\n“a”:1}":                           "f: line 2: invalid JSON: invalid character '“'",
+		"{\n/* open":                          "f: line 2: invalid JSON",
 	} {
 		raw, err := JSON("f", []byte(text))
-		got := strings.ReplaceAll(string(raw), " ", "") + fmt.Sprint(err)
-		if !strings.HasPrefix(got, want) || !IsJSON(text) {
-			t.Errorf("%q: %s, want %s", text, got, want)
+		got := strings.ReplaceAll(strings.ReplaceAll(string(raw), " ", ""), "\n", "") + fmt.Sprint(err)
+		if !strings.HasPrefix(got, want) || !IsJSON(text) || strings.Contains(got, "hunter2") {
+			t.Errorf("%.80q: %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestCheckEscapes(t *testing.T) {
+	for text, want := range map[string]error{
+		`"\ud800"`: ErrSurrogate, `"\udc00"`: ErrSurrogate, `["\ud800\u0041"]`: ErrSurrogate, `"\ud800\n"`: ErrSurrogate,
+		`{"a":1,"a":"\ud800"}`: ErrSurrogate, `"\ud83d\ude00"`: nil, `"\\ud800"`: nil, `{"a":"\u0041","a":1}`: nil,
+	} {
+		if _, err := CheckEscapes([]byte(text)); err != want {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }
@@ -41,9 +57,12 @@ func TestCSVRoundTrip(t *testing.T) {
 }
 
 func TestSecretsAndKeyStoresKeepTheirBytes(t *testing.T) {
-	for _, data := range []string{" gr\xfcn\u00a0\r\n", "\xfe\xed\xfe\xed\x00\r", "\xff\xfeodd"} {
-		if Secret([]byte(data)) != data || string(PEM([]byte(data))) != data {
-			t.Errorf("%q was changed", data)
+	for data, valid := range map[string]bool{
+		" gr\xfcn\u00a0\r\n": true, "\xfe\xed\xfe\xed\x00\r": false, "\xff\xfeodd": false, "a\x00b\x00": false,
+	} {
+		secret, err := Secret([]byte(data))
+		if (err == nil) != valid || valid && secret != data || string(PEM([]byte(data))) != data {
+			t.Errorf("%q: %q, %v", data, secret, err)
 		}
 	}
 	const block = "-----BEGIN X-----\nAA==\n-----END X-----"

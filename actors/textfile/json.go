@@ -3,14 +3,14 @@ package textfile
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
-	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"github.com/tailscale/hujson"
 )
 
 // Value is a top-level value of a JSON file.
@@ -40,135 +40,86 @@ func JSON(name string, data []byte) (json.RawMessage, error) {
 	return values[0].Raw, nil
 }
 
-// JSONValues returns the values of a file as standard JSON. It accepts comments, trailing commas and invisible
-// characters between tokens. It rejects what encoding/json loses silently: conflicting keys and lone surrogates.
-func JSONValues(name string, data []byte) (values []Value, err error) {
+// JSONValues returns the values of a file as standard JSON. A file with one value may have comments and trailing
+// commas. Duplicate keys and lone surrogates are errors.
+func JSONValues(name string, data []byte) ([]Value, error) {
 	text, err := Decode(name, data)
 	if err != nil {
 		return nil, err
 	}
-	data = standardJSON(text)
-	line, counted := 1, 0
-	lineAt := func(offset int) int { // offsets only grow
-		line, counted = line+strings.Count(text[counted:offset], "\n"), offset
+	values, err := standardValues(name, []byte(text))
+	items := strings.Count(text, "[") + strings.Count(text, "{") + strings.Count(text, ",")
+	if err == nil || items > extendedItemsMax {
+		return values, err
+	}
+	standard, errExtended := hujson.Standardize([]byte(text + "\n")) // a comment needs its line ending
+	switch {
+	case errExtended == nil:
+		return standardValues(name, standard)
+	case len(values) > 0: // several values, which must be standard
+		return nil, err
+	}
+	var line int
+	_, _ = fmt.Sscanf(errExtended.Error(), "hujson: line %d", &line) // the library has no error type
+	cause, _, _ := strings.Cut(fmt.Sprint(errors.Unwrap(errExtended)), "literal: ")
+	if strings.HasSuffix(cause, "invalid ") { // what follows may be a secret
+		cause += "string, number or word"
+	}
+	return nil, Errorf(name, min(line, 1+strings.Count(text, "\n")), "invalid JSON: %s", cause)
+}
+
+// extendedItemsMax bounds the memory and the recursion of hujson, which has no limits.
+const extendedItemsMax = 100_000
+
+// standardValues also returns the values before an error.
+func standardValues(name string, data []byte) (values []Value, err error) {
+	line, counted := 1, int64(0)
+	lineAt := func(offset int64) int { // offsets only grow
+		line += bytes.Count(data[counted:offset], []byte{'\n'})
+		counted = offset
 		return line
 	}
-	for in := json.NewDecoder(bytes.NewReader(data)); ; {
-		var raw json.RawMessage
-		start := len(data) - len(bytes.TrimLeft(data[in.InputOffset():], " \n"))
-		if err := in.Decode(&raw); err == io.EOF {
+	for in := jsontext.NewDecoder(bytes.NewBuffer(data)); ; {
+		raw, err := in.ReadValue()
+		if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+			return values, &Error{name, lineAt(syntax.ByteOffset), explainSyntax(syntax)}
+		}
+		if err == io.EOF {
 			return values, nil
-		} else if err != nil {
-			if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data[start:], &raw)); ok {
-				start += max(0, int(syntax.Offset)-1)
-			}
-			if r, size := utf8.DecodeRune(data[start:]); size > 1 { // the decoder names only its first byte
-				err = fmt.Errorf("invalid character %q", r)
-			}
-			return nil, Errorf(name, lineAt(start), "invalid JSON: %w", err)
 		}
-		if at, err := CheckEscapes(raw); err != nil {
-			return nil, &Error{name, lineAt(start + at), err}
-		}
-		tokens := json.NewDecoder(bytes.NewReader(raw))
-		tokens.UseNumber()
-		if _, err := checkKeys(tokens); err != nil {
-			return nil, &Error{name, lineAt(start + int(tokens.InputOffset())), err}
-		}
-		values = append(values, Value{lineAt(start), raw})
-	}
-}
-
-// standardJSON overwrites the tolerated extensions with spaces, which keeps offsets.
-func standardJSON(text string) []byte {
-	out, previous := []byte(text), 0 // the start of the last token
-	for i := 0; i < len(text); {
-		rest := text[i:]
-		r, size := utf8.DecodeRuneInString(rest)
-		skip := Invisible(r)
-		switch {
-		case r == '"':
-			for ; size < len(rest) && rest[size] != '"'; size++ {
-				if rest[size] == '\\' {
-					size++
-				}
-			}
-			size++
-		case r == '#' || strings.HasPrefix(rest, "//"):
-			comment, _, _ := strings.Cut(rest, "\n")
-			size, skip = len(comment), true
-		case strings.HasPrefix(rest, "/*"):
-			comment, _, closed := strings.Cut(rest[2:], "*/")
-			size, skip = len(comment)+4, closed
-		case (r == '}' || r == ']') && out[previous] == ',':
-			out[previous] = ' '
-		}
-		if skip {
-			copy(out[i:], strings.Repeat(" ", size))
-		} else {
-			previous = i
-		}
-		i += size
-	}
-	return out
-}
-
-// commentKey matches the keys that people repeat in place of comments.
-var commentKey = regexp.MustCompile(`^(?i:_*comment_*|//|#)$`)
-
-// checkKeys consumes one value and returns its first token. The value was decoded before, which bounds its depth.
-func checkKeys(in *json.Decoder) (json.Token, error) {
-	first, err := in.Token()
-	if _, nested := first.(json.Delim); !nested {
-		return first, err
-	}
-	for seen := map[string]json.Token{}; in.More(); {
-		var key json.Token
-		if first == json.Delim('{') {
-			key, _ = in.Token()
-		}
-		value, err := checkKeys(in)
 		if err != nil {
-			return nil, err
+			return values, err
 		}
-		if key, ok := key.(string); ok {
-			_, nested := value.(json.Delim)
-			if earlier, twice := seen[key]; twice && (nested || earlier != value) && !commentKey.MatchString(key) {
-				return nil, fmt.Errorf("duplicate key %q; keep one", key)
-			}
-			seen[key] = value
-		}
+		values = append(values, Value{lineAt(in.InputOffset() - int64(len(raw))), bytes.Clone(raw)})
 	}
-	_, err = in.Token()
-	return first, err
+}
+
+func explainSyntax(syntax *jsontext.SyntacticError) error {
+	if errors.Is(syntax, jsontext.ErrDuplicateName) {
+		return fmt.Errorf("duplicate key %q; keep one", syntax.JSONPointer.LastToken())
+	}
+	if strings.Contains(syntax.Err.Error(), "surrogate pair") { // the library has no error value for it
+		return ErrSurrogate
+	}
+	return fmt.Errorf("invalid JSON: %w", syntax.Err)
 }
 
 // JSONLine trims a decoded line of JSON Lines and checks its escapes.
 func JSONLine(line []byte) ([]byte, error) {
+	line = bytes.TrimFunc(line, Invisible)
 	_, err := CheckEscapes(line)
-	return bytes.TrimFunc(line, Invisible), err
+	return line, err
 }
 
-// CheckEscapes finds a \uXXXX escape in JSON that is half of a surrogate pair, and returns its offset.
+// CheckEscapes finds a \uXXXX escape in a JSON value that is half of a surrogate pair, and returns its offset. It
+// leaves other syntax errors to the caller's parser.
 func CheckEscapes(text []byte) (offset int, err error) {
-	escape := func(at int) rune {
-		if at+6 > len(text) || text[at] != '\\' || text[at+1] != 'u' {
-			return 0
-		}
-		n, _ := strconv.ParseUint(string(text[at+2:at+6]), 16, 16) // the JSON parser reports malformed escapes
-		return rune(n)
+	if !bytes.Contains(text, []byte(`\u`)) {
+		return 0, nil
 	}
-	for i := 0; i < len(text); i++ {
-		if text[i] != '\\' {
-			continue
-		}
-		if r := escape(i); utf16.IsSurrogate(r) {
-			if utf16.DecodeRune(r, escape(i+6)) == utf8.RuneError {
-				return i, ErrSurrogate
-			}
-			i += 6
-		}
-		i++
+	_, err = jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true)).ReadValue()
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok && explainSyntax(syntax) == ErrSurrogate {
+		return int(syntax.ByteOffset), ErrSurrogate
 	}
 	return 0, nil
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 )
 
@@ -58,19 +57,13 @@ func (e Encoding) lineEnd(data []byte, from int) int {
 	return -1
 }
 
-// Lines decodes a stream line by line, and returns each line as soon as it has ended. A stream may hold binary data, so
-// UTF-16 and UTF-32 need a BOM.
+// Lines decodes a stream line by line, and returns each line as soon as it has ended.
 type Lines struct {
-	// Binary, if set, lets lines that are not UTF-8 through unchanged and is called for the first. They remain an error
-	// in input with a CR, which could be either data or a line ending.
-	Binary func(line int)
-
-	name             string
-	number, sizeMax  int
-	scanner          *bufio.Scanner
-	split            Splitter
-	detected, ended  bool
-	hasCR, hasBinary bool
+	name            string
+	number, sizeMax int
+	scanner         *bufio.Scanner
+	split           Splitter
+	detected, ended bool
 }
 
 // NewLines reads lines of at most sizeMax bytes, including the line ending. The name appears in errors only.
@@ -88,11 +81,6 @@ func (l *Lines) cut(data []byte, atEOF bool) (size int, line []byte, err error) 
 	// The scanner also sets atEOF after a failed read, which must not yield half a line.
 	line, size, l.ended = l.split.Cut(data)
 	if l.ended || atEOF && size > 0 && l.scanner.Err() == nil {
-		if l.Binary != nil && l.split.Encoding == UTF8 && l.split.afterCR && size < len(data) {
-			// A lone CR near control bytes is likely part of a binary payload that happens to be valid UTF-8.
-			l.hasBinary = l.hasBinary || bytes.ContainsFunc(data[:min(size+64, len(data))], binaryControl)
-		}
-		l.hasCR = l.hasCR || l.split.afterCR || size > len(line)+1
 		return size, line, nil
 	}
 	return 0, nil, nil
@@ -113,15 +101,6 @@ func (l *Lines) Next() ([]byte, error) {
 		return nil, io.EOF
 	}
 	l.number++
-	switch {
-	case l.hasBinary && l.hasCR:
-		err = fmt.Errorf("a CR in binary or Latin-1 input may be data or a line ending; %w", ErrEncoding)
-	case errors.Is(err, ErrNotUTF8) && l.Binary != nil && !l.hasCR:
-		if !l.hasBinary {
-			l.Binary(l.number)
-		}
-		line, err, l.hasBinary = l.scanner.Bytes(), nil, true
-	}
 	if err != nil {
 		return nil, &Error{l.name, l.number, err}
 	}
@@ -130,5 +109,3 @@ func (l *Lines) Next() ([]byte, error) {
 
 // Number is the number of the line that Next returned last, from 1.
 func (l *Lines) Number() int { return l.number }
-
-func binaryControl(r rune) bool { return r < '\t' || r > '\r' && r < '\x1b' }

@@ -1,14 +1,20 @@
 package textfile
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
-// Secret returns the content of a password or token file. It decodes valid UTF-16 and UTF-32 and drops a leading BOM.
-// All other bytes are kept, because a secret need not be text.
-func Secret(data []byte) string {
-	if text, err := Decode("", data); err == nil && guess(data) != UTF8 {
-		return text
+// Secret returns the content of a password or token file, without a leading BOM. UTF-16 is decoded. All other bytes are
+// kept, because a secret need not be text, but a NUL is an error: it reveals an encoding that is not supported.
+func Secret(data []byte) (string, error) {
+	if e, _ := Detect(data); e != UTF8 {
+		return Decode("", data)
 	}
-	return strings.TrimPrefix(string(data), bom)
+	if slices.Contains(data, 0) {
+		return "", errNUL
+	}
+	return strings.TrimPrefix(string(data), bom), nil
 }
 
 // PEM normalizes a file for encoding/pem, which silently skips a block that is indented, follows a BOM or starts on the

@@ -37,7 +37,6 @@ type ProduceFlags struct {
 	key, file, format, Codec, Acks string
 	headers                        []string
 	json, tombstone, raw           bool
-	firstBinary                    atomic.Int64 // the first line that is not UTF-8, or 0
 	partition                      int32
 	repartition, plain             bool
 	BatchBytes                     int32
@@ -161,9 +160,6 @@ func runProduce(a *shell.App, ctx context.Context, p *ProduceFlags, args []strin
 		a.Say("Every line is a record for %s; Ctrl-D ends.", run.topic)
 	}
 	summary, err := run.all(ctx, c)
-	if line := p.firstBinary.Load(); line > 0 && run.acked.Load() > 0 {
-		a.Say("warning: line %d is not UTF-8; such lines keep their bytes. Use --raw for binary data", line)
-	}
 	if !a.Quiet {
 		if run.blank > 0 && !p.raw && !p.tombstone {
 			a.Say("warning: the records include %s", display.Count(run.blank, "blank line"))

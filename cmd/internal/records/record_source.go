@@ -68,11 +68,7 @@ func newLines(in io.Reader, p *ProduceFlags) lineReader {
 	if p.raw {
 		return &rawLines{in: bufio.NewReaderSize(in, 256<<10)}
 	}
-	lines := textfile.NewLines("", in, InputLineMax)
-	if !p.json && p.valueSchema.Encode == nil {
-		lines.Binary = func(line int) { p.firstBinary.Store(int64(line)) }
-	}
-	return lines
+	return textfile.NewLines("", in, InputLineMax)
 }
 
 // rawLines splits at LF and decodes nothing.

@@ -174,8 +174,15 @@ func (s *Secured) Read() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // it was put away
 	}
-	s.password = strings.TrimSpace(textfile.Secret(password))
-	return err
+	if err != nil {
+		return err
+	}
+	text, err := textfile.Secret(password)
+	if err != nil {
+		return fmt.Errorf("%s: %w", filepath.Join(s.Dir, AdminSecretFile), err)
+	}
+	s.password = strings.TrimSpace(text)
+	return nil
 }
 
 // hostsOf are the names and addresses by which clients and nodes may reach the broker.

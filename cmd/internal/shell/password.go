@@ -2,7 +2,6 @@ package shell
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -73,7 +72,7 @@ func FirstLine(r io.Reader, where string) (string, error) {
 	in := bufio.NewReader(io.LimitReader(r, passwordMax))
 	data, err := in.ReadBytes('\n')
 	encoding, _ := textfile.Detect(data)
-	if err == nil && (encoding != textfile.UTF8 || bytes.Contains(data, []byte{0})) {
+	if err == nil && encoding != textfile.UTF8 {
 		var rest []byte // in UTF-16 that byte is only part of a character
 		rest, err = io.ReadAll(in)
 		data = append(data, rest...)
@@ -81,7 +80,11 @@ func FirstLine(r io.Reader, where string) (string, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", &problem.Error{What: "cannot read the password", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 	}
-	line, _, _ := strings.Cut(textfile.Secret(data), "\n")
+	text, err := textfile.Secret(data)
+	if err != nil {
+		return "", problem.Usage("", "cannot read the password in %s: %v", where, err)
+	}
+	line, _, _ := strings.Cut(text, "\n")
 	if line = strings.TrimRight(line, "\r"); line == "" {
 		return "", problem.Usage("put the password on the first line, or see --help", "no password in %s", where)
 	}

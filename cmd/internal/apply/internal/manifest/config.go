@@ -143,7 +143,11 @@ func (p *parser) secretFile(path string) (text, missing string) {
 	if err != nil {
 		return "", err.Error()
 	}
-	if text = strings.TrimRight(textfile.Secret(data), "\r\n"); text == "" {
+	text, err = textfile.Secret(data)
+	if err != nil {
+		return "", path + ": " + err.Error()
+	}
+	if text = strings.TrimRight(text, "\r\n"); text == "" {
 		return "", path + " is empty"
 	}
 	return text, ""
