@@ -25,7 +25,7 @@ func AggregateWith[K, V, R, A any](g Grouped[K, V, R], store string, a Aggregato
 	if a.Add == nil || a.Subtract != nil {
 		g.stream.b.fail("the Aggregator of store %q needs Add, and no Subtract", store)
 	}
-	return aggregate(g, "aggregate", store, a.Serde.or(Default[A]()), a.fold(g.stream.b))
+	return aggregate(g, "aggregate", store, a.Serde.or(Default[A]()), a.fold())
 }
 
 func (a Aggregator[K, V, A]) initial() (aggregate A) {
@@ -36,8 +36,8 @@ func (a Aggregator[K, V, A]) initial() (aggregate A) {
 }
 
 // apply wraps Add or Subtract. The result gets has == false if there is no row, and returns false to delete it.
-func (a Aggregator[K, V, A]) apply(b *Builder, f func(K, V, A) (A, error)) func(*Task, A, bool, K, V) (A, bool) {
-	null := isNull[A](b)
+func (a Aggregator[K, V, A]) apply(f func(K, V, A) (A, error)) func(*Task, A, bool, K, V) (A, bool) {
+	null := isNull[A]()
 	return func(t *Task, aggregate A, has bool, key K, value V) (deleted A, _ bool) {
 		if !has {
 			aggregate = a.initial()
@@ -53,8 +53,8 @@ func (a Aggregator[K, V, A]) apply(b *Builder, f func(K, V, A) (A, error)) func(
 	}
 }
 
-func (a Aggregator[K, V, A]) fold(b *Builder) fold[K, V, A] {
-	add := a.apply(b, a.Add)
+func (a Aggregator[K, V, A]) fold() fold[K, V, A] {
+	add := a.apply(a.Add)
 	return fold[K, V, A]{
 		merge: a.Merge, init: a.initial,
 		add: func(t *Task, old A, has bool, r *Record[K, V]) (A, bool) { return add(t, old, has, r.Key, r.Value) },

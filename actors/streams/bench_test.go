@@ -11,10 +11,10 @@ import (
 // BenchmarkWindowedCount is records through a windowed count, with a thousand keys, from bytes to bytes.
 func BenchmarkWindowedCount(b *testing.B) {
 	in := streams.Topic[string, string]{Name: "in"}
-	app := streams.New("bench")
+	app := streams.NewBuilder("bench")
 	windows := streams.In(streams.GroupByKey(streams.From(app, in)), streams.Tumbling(time.Second).Grace(time.Second))
 	streams.To(streams.Updates(streams.Count(windows, "counts")), streams.Topic[streams.Windowed[string], int64]{Name: "out"})
-	d := streams.NewDriver(app)
+	d := streams.NewDriverWith(app, streams.DriverConfig{Partitions: 1})
 	keys := make([]string, 1000)
 	for i := range keys {
 		keys[i] = "user-" + strconv.Itoa(i)

@@ -24,7 +24,6 @@ type Builder struct {
 
 // options are what a topology and its tasks need of the builder besides the nodes.
 type options struct {
-	compatible bool // with Kafka Streams in nulls and window keys: made by NewBuilder
 	extractors bool // a topic has a timestamp extractor
 
 	onDeserialization, onProcessing, onProduction ErrorHandler
@@ -33,41 +32,20 @@ type options struct {
 	sourceTables map[string]sourceTable
 	patterns     map[string]*regexp.Regexp // by their names among the sources
 	shapes       map[string]string         // by store
-	conflicts    []conflict
 	grouped      []grouping
-	warnings     []error // see Topology.LogWarnings
 }
 
 // NewBuilder begins an application. The application ID is its group ID and the prefix of its internal topics.
 func NewBuilder(applicationID string) *Builder {
-	b := newBuilder(applicationID)
-	b.compatible = true
-	return b
-}
-
-// New is NewBuilder with rules that differ from those of Kafka Streams:
-//
-//   - Functions never see a null value. A tombstone passes every Filter, goes to every Branch, and is dropped by Map,
-//     FlatMap, SelectKey and windowed aggregates. A nil pointer is serialized, and is not null.
-//   - A Topic without a key serde has all windowed keys in the format of SessionWindowed.
-//   - A Driver has one partition by default.
-//   - A serde may omit some fields of a stored type, with a warning. A task then computes its first updates of such an
-//     aggregate more than once, and fails if the result depends on an omitted field.
-//   - A store that is added or renamed starts empty, with a warning.
-//
-// Deprecated: Use NewBuilder. An application keeps its state and offsets when it changes to that.
-func New(name string) *Builder { return newBuilder(name) }
-
-func newBuilder(name string) *Builder {
 	b := &Builder{
-		name: name, specs: map[string]state.Spec{}, owned: map[string]bool{}, tables: map[string]*node{},
+		name: applicationID, specs: map[string]state.Spec{}, owned: map[string]bool{}, tables: map[string]*node{},
 		outputs: map[string]any{},
 		options: options{
 			configs: map[string]StoreConfig{}, sourceTables: map[string]sourceTable{},
 			patterns: map[string]*regexp.Regexp{}, shapes: map[string]string{},
 		},
 	}
-	if name == "" {
+	if applicationID == "" {
 		b.fail("an application needs a name, which is used as its group ID")
 	}
 	return b
@@ -118,7 +96,7 @@ type receiver[K, V any] func(Record[K, V])
 // step adds a node. In each task make is called once, with where its records go, and returns what takes those of the parents.
 func step[K, V, K2, V2 any](b *Builder, does string, make func(t *Task, next receiver[K2, V2]) receiver[K, V], parents ...*node) *node {
 	n := b.add(does, parents...)
-	n.start = func(t *Task) { t.receivers[n.id] = make(t, markingNulls(b, children[K2, V2](t, n))) }
+	n.start = func(t *Task) { t.receivers[n.id] = make(t, markingNulls(children[K2, V2](t, n))) }
 	return n
 }
 

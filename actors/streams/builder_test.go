@@ -13,7 +13,7 @@ func TestTwoStepsDoNotKeepTheirRowsInOneStore(t *testing.T) {
 		"joins of streams": func(s *Stream[string, string]) { Join(s, From(s.b, words), Within(time.Second), "n", concat) },
 		"suppressions":     func(s *Stream[string, string]) { UntilTimeLimit(ToTable(s, s.at.source), "n", time.Second) },
 	} {
-		b := New("app")
+		b := NewBuilder("app")
 		step(From(b, lefts))
 		step(From(b, rights))
 		if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), `duplicate store name "n`) {

@@ -10,12 +10,12 @@ import (
 
 // ringing is an application with a timer of 10 ms, and when that has rung.
 func ringing(clock Clock) (*Driver, *[]int64) {
-	b, rings := New("app"), new([]int64)
+	b, rings := NewBuilder("app"), new([]int64)
 	Process(From(b, numbers2), "clock", func(c *Context, _ func(Record[string, int64])) func(Record[string, int64]) error {
 		c.Every(10*time.Millisecond, clock, func(now time.Time) error { *rings = append(*rings, now.UnixMilli()); return nil })
 		return func(Record[string, int64]) error { return nil }
 	})
-	return NewDriver(b), rings
+	return onePartition(b), rings
 }
 
 func TestStreamTimeStandsWithoutRecords(t *testing.T) {
@@ -55,10 +55,10 @@ func TestATimerRingsOnceForAJumpAhead(t *testing.T) {
 // TestARecordOfTheFarFutureClosesAllWindows, as with Kafka Streams: what follows it is dropped, and counted. One whose time is none cannot be read, and closes nothing.
 func TestARecordOfTheFarFutureClosesAllWindows(t *testing.T) {
 	for name, w := range map[string]Windows{"tumbling": Tumbling(time.Second), "hopping": Hopping(2*time.Second, time.Second), "sliding": Sliding(time.Second), "session": Session(time.Second)} {
-		b := New("app")
+		b := NewBuilder("app")
 		To(MapValues(Map(Updates(Count(In(GroupByKey(From(b, words)), w.Grace(time.Hour)), "n")), func(k Windowed[string], n int64) (string, int64) { return k.Key, n }),
 			func(int64) string { return "counted" }), results)
-		d := NewDriver(b)
+		d := onePartition(b)
 		step := func(key string, at int64) error {
 			return d.Step(Input{Topic: words.Name, Key: []byte(key), Value: []byte{}, Timestamp: at})
 		}

@@ -8,22 +8,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/internal/murmur"
 )
 
-// conflict is a step whose inputs put equal keys into different partitions. With one partition that does no harm.
-type conflict struct {
-	topics []string
-	err    error
-}
-
 // copartition checks that the two inputs of a step have the records of a key in the same partition: now as far as the
 // topology shows it, and in each task with the keys that arrive. It returns the partitioning of the step's results.
 func copartition[K, A, B any](b *Builder, step string, x keyed[K, A], y keyed[K, B]) partitioning[K] {
 	if how := x.by.differs(y.by); how != "" {
-		err := fmt.Errorf("the inputs of %s are not co-partitioned, because %s: give them the same key serde and "+
+		b.fail("the inputs of %s are not co-partitioned, because %s: give them the same key serde and "+
 			"Partitioner (see With), or send a stream through Repartition", step, how)
-		b.conflicts = append(b.conflicts, conflict{originsOf(x.at, y.at), err})
-		if b.compatible {
-			b.errs = append(b.errs, err)
-		}
 	}
 	by, shared := x.by.merged(y.by), fmt.Sprint("partition check ", x.at.id, " ", y.at.id)
 	by.mixed = false // reported above
@@ -40,7 +30,7 @@ func copartition[K, A, B any](b *Builder, step string, x keyed[K, A], y keyed[K,
 // watchGrouping warns of misplaced keys in a stream that is grouped without being repartitioned.
 func (s *Stream[K, V]) watchGrouping(store string) {
 	if s.by.assumed {
-		check := partitionCheck[K]{step: "store " + store, by: s.by, onlyWarns: true}
+		check := partitionCheck[K]{step: "store " + store, by: s.by}
 		s.keyed().watch(fmt.Sprint("grouping check ", s.at.id), check)
 	}
 }
@@ -96,7 +86,7 @@ type partitionCheck[K any] struct {
 	scratch  []byte
 	disabled bool // the serde cannot write the keys that it has read
 
-	onlyWarns, warned bool
+	warned bool
 }
 
 type partitionEvidence struct {
@@ -176,7 +166,7 @@ func (c *partitionCheck[K]) compare() {
 			if y.candidates != 0 { // that each fits another known partitioner is evidence too
 				keys += len(y.keys)
 			}
-			if keys >= x.needed && !c.onlyWarns {
+			if keys >= x.needed {
 				c.fail(how)
 			}
 			c.warn("it seems that " + how)

@@ -52,20 +52,11 @@ func TestInputsWithDifferentKeySerdesAreRefused(t *testing.T) {
 		"streams": func(b *Builder) { Join(From(b, quoted), From(b, plain), Within(time.Second), "j", concat) },
 		"merge":   func(b *Builder) { Count(GroupByKey(Merge(From(b, quoted), From(b, plain))), "n") },
 	} {
-		b := NewBuilder("app")
-		build(b)
-		refused(t, b, "not co-partitioned")
-
-		b = newBuilder("app") // a released program is right with one partition, and keeps running there
-		build(b)
-		topology, err := b.Build()
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, one := topology.Layout(map[string]int32{"a": 1, "b": 1})
-		if _, two := topology.Layout(map[string]int32{"a": 2, "b": 2}); one != nil || two == nil {
-			t.Errorf("%s: one partition gives %v, two give %v", name, one, two)
-		}
+		t.Run(name, func(t *testing.T) {
+			b := NewBuilder("app")
+			build(b)
+			refused(t, b, "not co-partitioned")
+		})
 	}
 }
 
@@ -142,23 +133,6 @@ func TestAFewMisplacedKeysGiveAWarning(t *testing.T) {
 				t.Errorf("%s, joined %v: %d warnings", name, joined, n)
 			}
 		}
-	}
-}
-
-func TestAReleasedProgramStillGroupsTopicsOfDifferentProducers(t *testing.T) {
-	b := newBuilder("app")
-	Count(GroupByKey(Merge(From(b, lefts), From(b, rights))), "n")
-	d := NewDriverWith(b, DriverConfig{})
-	for i := range 200 {
-		left, right := fmt.Append(nil, "l", i), fmt.Append(nil, "r", i)
-		err := errors.Join(d.Step(Input{Topic: lefts.Name, Key: left, Value: left}),
-			d.PipeTo(CRC32(right, 4), Input{Topic: rights.Name, Key: right, Value: right}))
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if d.Skipped(Misplaced) == 0 {
-		t.Error("there is no warning")
 	}
 }
 

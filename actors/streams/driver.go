@@ -3,7 +3,6 @@ package streams
 import (
 	"cmp"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -60,9 +59,6 @@ const (
 
 // NewDriver starts an application on topics with 4 partitions.
 func NewDriver(b *Builder) *Driver {
-	if !b.compatible {
-		return NewDriverWith(b, DriverConfig{Partitions: 1})
-	}
 	return NewDriverWith(b, DriverConfig{})
 }
 
@@ -70,7 +66,6 @@ func NewDriver(b *Builder) *Driver {
 func NewDriverWith(b *Builder, c DriverConfig) *Driver {
 	topology, err := b.Build()
 	panicOn(err)
-	topology.LogWarnings(slog.Warn)
 	c.Partitions = cmp.Or(c.Partitions, driverPartitions)
 	d := &Driver{
 		DriverConfig: c, builder: b, topology: topology, globals: GlobalRows{}, skipped: map[SkipReason]int64{},
@@ -172,9 +167,7 @@ func Pipe[K, V any](d *Driver, topic Topic[K, V], key K, value V) {
 func PipeRecord[K, V any](d *Driver, topic Topic[K, V], r Record[K, V]) {
 	var o Output
 	topic = topic.filled()
-	if d.builder.compatible {
-		r.NoKey, r.NoValue = r.NoKey || isNull[K](d.builder)(r.Key), r.NoValue || isNull[V](d.builder)(r.Value)
-	}
+	r.NoKey, r.NoValue = r.NoKey || isNull[K]()(r.Key), r.NoValue || isNull[V]()(r.Value)
 	d.mustRead(topic.Name)
 	panicOn(render(d.tasks[0], &topic, &r, &o, true))
 	panicOn(d.PipeTo(d.partitionOf(topic.Name, o.PartitionBy, topic.Partitioner), inputOf(&o)))

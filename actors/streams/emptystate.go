@@ -1,7 +1,6 @@
 package streams
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -65,35 +64,4 @@ func (p *Part) CheckEmptyChangelog(store string, changelog [16]byte, exists bool
 		"missing or empty: %sreset the application; or set StoreConfig.AllowEmpty (Builder.ConfigureStore) to "+
 		"continue with an empty store",
 		ErrStateMissing, evidence.Topic, evidence.Offset, p.Changelog(store), store, fix)
-}
-
-// StartsEmpty reports whether a store may start empty although CheckEmptyChangelog has returned an error. If so, it
-// warns through log, which is like slog.Logger.Warn. That holds in an application made with New, unless the offsets
-// prove a loss: they name a changelog that had records and no longer exists, or Kafka Streams has committed them.
-func (p *Part) StartsEmpty(store string, offsets []Committed, exists func(topicID [16]byte) bool,
-	log func(msg string, args ...any),
-) bool {
-	if p.of.Strict() {
-		return false
-	}
-	for _, c := range offsets {
-		own := slices.Contains(p.Inputs(map[string]int32{c.Topic: 1}), c.Topic)
-		if own && c.consumed() && provesLostState(c.Metadata, exists) {
-			return false
-		}
-	}
-	log("a store starts empty, without the input that the application has already consumed; unless the store is "+
-		"new, reset the application", "application", p.app, "store", store)
-	return true
-}
-
-func provesLostState(metadata string, exists func(topicID [16]byte) bool) bool {
-	for id, end := range notedEnds(metadata) {
-		if end > 0 && !exists(id) {
-			return true
-		}
-	}
-	// Kafka Streams commits a version byte and a time. Source: TopicPartitionMetadata.encode.
-	java, err := base64.StdEncoding.DecodeString(metadata)
-	return err == nil && len(java) > 8
 }

@@ -34,16 +34,4 @@ func NotedEnd(metadata string, topic [16]byte) int64 {
 	return 0
 }
 
-// notedEnds is NotedEnd for every changelog that the metadata names.
-func notedEnds(metadata string) map[[16]byte]int64 {
-	ends := map[[16]byte]int64{}
-	for word := range strings.FieldsSeq(metadata) {
-		text, _, _ := strings.Cut(word, ":")
-		if id, err := base64.RawURLEncoding.DecodeString(text); err == nil && len(id) == 16 {
-			ends[[16]byte(id)] = NotedEnd(word, [16]byte(id))
-		}
-	}
-	return ends
-}
-
 func endOf(topic [16]byte) string { return base64.RawURLEncoding.EncodeToString(topic[:]) + ":" }

@@ -96,7 +96,7 @@ func (j foreignJoin[K, A, F, B, R]) foreign(t *Task, key K, row A, exists bool) 
 	if exists {
 		foreign, exists = j.by(key, row)
 	}
-	if !exists || isNull[F](j.a.b)(foreign) {
+	if !exists || isNull[F]()(foreign) {
 		return foreign, nil
 	}
 	return foreign, bytesOf(t, j.b.key, foreign)

@@ -71,7 +71,7 @@ func referred(_, v string) (string, bool) {
 // TestForeignJoinsAreWhatTheTablesSay in the end, however the records of different partitions overtake each other. Nothing remains of subscriptions that have ended.
 func TestForeignJoinsAreWhatTheTablesSay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b, all := New("app"), rapid.Bool().Draw(t, "left")
+		b, all := NewBuilder("app"), rapid.Bool().Draw(t, "left")
 		x, y := TableFrom(b, lefts, "x"), TableFrom(b, rights, "y")
 		if all {
 			To(Updates(LeftJoinForeign(x, y, "j", referred, func(a string, b *string) string { return show(&a, b) })), results)
@@ -125,7 +125,7 @@ func TestForeignJoinsAreWhatTheTablesSay(t *testing.T) {
 
 func TestWindowsAreJoinedByForeignKeysOnceTheyAreKept(t *testing.T) {
 	app := func(keep bool) (*Builder, *Table[Windowed[string], string]) {
-		b := New("app")
+		b := NewBuilder("app")
 		counts := UntilWindowCloses(Count(In(GroupByKey(From(b, lefts)), Tumbling(time.Second)), "n"), "final")
 		if keep {
 			counts = ToTable(Updates(counts), "kept")
@@ -138,7 +138,7 @@ func TestWindowsAreJoinedByForeignKeysOnceTheyAreKept(t *testing.T) {
 		t.Errorf("a table of windows: %v", err)
 	}
 	b, joined := app(true)
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, rights, "a", "alice")
 	for _, at := range []int64{0, 1, 5000} {
 		PipeRecord(d, lefts, Record[string, string]{Key: "a", Timestamp: at})
@@ -151,12 +151,12 @@ func TestWindowsAreJoinedByForeignKeysOnceTheyAreKept(t *testing.T) {
 func ExampleJoinForeign() {
 	type Order struct{ Customer, Item string }
 	orders, customers := Topic[int, Order]{Name: "orders"}, Topic[string, string]{Name: "addresses"}
-	b := New("shipping")
+	b := NewBuilder("shipping")
 	labels := JoinForeign(TableFrom(b, orders, "orders"), TableFrom(b, customers, "addresses"), "labels",
 		func(_ int, o Order) (string, bool) { return o.Customer, true },
 		func(o Order, address string) string { return o.Item + " to " + address })
 
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, orders, 1, Order{"alice", "tea"})
 	Pipe(d, customers, "alice", "Oslo")
 	fmt.Println(Get(d, labels, 1))

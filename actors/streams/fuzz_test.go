@@ -76,7 +76,7 @@ func (s script) next() (where int, in Input, rest script) {
 func FuzzChangelogs(f *testing.F) { fuzzChangelogs(f, everything()) }
 
 func FuzzJoinBuffer(f *testing.F) {
-	b := New("app")
+	b := NewBuilder("app")
 	table := VersionedTableFrom(b, rights, "t", time.Hour)
 	join := func(_, v string, row *string) (string, error) { return show(&v, row), nil }
 	To(JoinTableWith(From(b, lefts), table, "j", TableJoin{Left: true, Grace: 5 * time.Millisecond}, join), results)

@@ -39,7 +39,7 @@ func joinGlobal[K, V, G, T, R any](s *Stream[K, V], table *GlobalTable[G, T], by
 	if !slices.Contains(s.b.globals, table.topic.Name) {
 		s.b.fail("global table %s does not belong to application %s", table.topic.Name, s.b.name)
 	}
-	null := isNull[G](s.b)
+	null := isNull[G]()
 	at := step(s.b, "join global", func(t *Task, next receiver[K, R]) receiver[K, V] {
 		return func(r Record[K, V]) {
 			if r.NoValue {

@@ -10,11 +10,11 @@ import (
 func named(_, v string) (string, bool) { return v, v != "nobody" }
 
 func TestGlobalJoinsFindRowsByWhatRecordsReferTo(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	s, table := From(b, lefts), GlobalTableFrom(b, rights)
 	To(JoinGlobal(s, table, named, func(v, row string) string { return v + row }), results)
 	To(LeftJoinGlobal(s, table, named, func(v string, row *string) string { return show(&v, row) }), words)
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, lefts, "early", "x")
 	Pipe(d, rights, "x", "1")
 	Pipe(d, rights, "nobody", "2")
@@ -39,7 +39,7 @@ func TestGlobalJoinsFindRowsByWhatRecordsReferTo(t *testing.T) {
 }
 
 func TestGlobalJoinsLeaveRecordsWhereTheyAre(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	moved := SelectKey(From(b, lefts), func(_, v string) string { return v })
 	Count(GroupByKey(JoinGlobal(moved, GlobalTableFrom(b, rights), named, func(v, _ string) string { return v })), "n")
 	topology, err := b.Build()
@@ -58,9 +58,9 @@ func TestGlobalJoinsLeaveRecordsWhereTheyAre(t *testing.T) {
 }
 
 func TestAGlobalRowThatCannotBeReadEndsWhoNeedsIt(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	To(JoinGlobal(From(b, lefts), GlobalTableFrom(b, in), named, func(v string, _ int64) string { return v }), results)
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, Topic[string, string]{Name: in.Name}, "x", "no number")
 	Pipe(d, in, "y", 1)
 	Pipe(d, lefts, "a", "y")
@@ -72,8 +72,8 @@ func TestAGlobalRowThatCannotBeReadEndsWhoNeedsIt(t *testing.T) {
 }
 
 func TestAGlobalTableOfAnotherApplicationIsRefused(t *testing.T) {
-	b := New("app")
-	JoinGlobal(From(b, lefts), GlobalTableFrom(New("other"), rights), named, func(v, _ string) string { return v })
+	b := NewBuilder("app")
+	JoinGlobal(From(b, lefts), GlobalTableFrom(NewBuilder("other"), rights), named, func(v, _ string) string { return v })
 	if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), "global table rights does not belong to application app") {
 		t.Errorf("it says %v", err)
 	}

@@ -58,7 +58,7 @@ func Count[K, V, R any](g Grouped[K, V, R], store string) *Table[R, int64] {
 
 // Reduce makes one value of all, two at a time.
 func Reduce[K, V, R any](g Grouped[K, V, R], store string, reduce func(V, V) V) *Table[R, V] {
-	null := isNull[V](g.stream.b)
+	null := isNull[V]()
 	return aggregate(g, "reduce", store, g.stream.value.modified(), fold[K, V, V]{
 		add: func(_ *Task, old V, has bool, r *Record[K, V]) (V, bool) {
 			if !has {
@@ -78,7 +78,7 @@ func Aggregate[K, V, R, A any](g Grouped[K, V, R], store string, add func(A, V) 
 
 // AggregateSessions is Aggregate for session windows: a record between two sessions makes one of them, and merge one result of theirs.
 func AggregateSessions[K, V, R, A any](g Grouped[K, V, R], store string, add func(A, V) A, merge func(A, A) A, serde ...Serde[A]) *Table[R, A] {
-	f := Aggregator[K, V, A]{Add: func(_ K, v V, a A) (A, error) { return add(a, v), nil }}.fold(g.stream.b)
+	f := Aggregator[K, V, A]{Add: func(_ K, v V, a A) (A, error) { return add(a, v), nil }}.fold()
 	if f.init = nil; merge != nil {
 		f.merge = func(_ K, a, b A) A { return merge(a, b) }
 	}
@@ -101,7 +101,7 @@ func aggregate[K, V, R, A any](g Grouped[K, V, R], does, store string, value Ser
 	case sessionWindows:
 		spec.Kind, spec.Retention = state.Session, g.windows.retention()
 	}
-	if s.b.compatible && g.windows.kind == timeWindows {
+	if g.windows.kind == timeWindows {
 		spec.Advance = g.windows.advance
 	}
 	if g.versions != nil && g.windows.kind != noWindows {
@@ -112,11 +112,10 @@ func aggregate[K, V, R, A any](g Grouped[K, V, R], does, store string, value Ser
 			"set Aggregator.Merge", store)
 	}
 	// Source: KStreamWindowAggregate and KStreamSessionWindowAggregate, which skip only null keys.
-	takesNull := s.b.compatible && (g.windows.kind == timeWindows || g.windows.kind == sessionWindows)
+	takesNull := g.windows.kind == timeWindows || g.windows.kind == sessionWindows
 	var at *node
 	at = step(s.b, does+" "+store, func(t *Task, next receiver[R, change[A]]) receiver[K, V] {
-		a := &aggregator[K, V, R, A]{rows: openRows(t, store, s.key, value), Grouped: g}
-		a.fold = f.probed(t, store, s.key, value)
+		a := &aggregator[K, V, R, A]{rows: openRows(t, store, s.key, value), Grouped: g, fold: f}
 		a.next, a.tellsOld = cached(t, store, g.key, next), at.tellsOld()
 		into := a.intoKey
 		switch g.windows.kind {

@@ -96,7 +96,7 @@ func OuterJoinTables[K, A, B, R any](a *Table[K, A], b *Table[K, B], join func(*
 
 // joinTables joins by key; allA and allB keep rows that the other table has nothing for.
 func joinTables[K, A, B, R any](a *Table[K, A], b *Table[K, B], allA, allB bool, join func(*A, *B) R) *Table[K, R] {
-	null, by := isNull[R](a.b), copartition(a.b, "a join of tables", a.keyed(), b.keyed())
+	null, by := isNull[R](), copartition(a.b, "a join of tables", a.keyed(), b.keyed())
 	both := func(x *A, y *B) (r R, ok bool) {
 		if (x != nil || allB) && (y != nil || allA) && (x != nil || y != nil) {
 			r = join(x, y)

@@ -33,7 +33,7 @@ func TestStreamJoinsHaveEachPairOnce(t *testing.T) {
 		before, after := rapid.Int64Range(0, 10).Draw(t, "before"), rapid.Int64Range(0, 10).Draw(t, "after")
 		w := Within(0).Between(millis(before), millis(after)).Grace(time.Minute)
 		kind := rapid.SampledFrom([]string{"inner", "left", "outer"}).Draw(t, "kind")
-		b := New("app")
+		b := NewBuilder("app")
 		x, y := From(b, lefts), From(b, rights)
 		switch kind {
 		case "inner":
@@ -43,7 +43,7 @@ func TestStreamJoinsHaveEachPairOnce(t *testing.T) {
 		case "outer":
 			To(OuterJoin(x, y, w, "j", show), results)
 		}
-		d := NewDriver(b)
+		d := onePartition(b)
 		all := events(t, "events")
 		side := rapid.SliceOfN(rapid.Bool(), len(all), len(all)).Draw(t, "left")
 		var want []string
@@ -86,10 +86,10 @@ func TestStreamJoinsHaveEachPairOnce(t *testing.T) {
 // TestNobodyIsToldAloneAndInAPair, however late records come: each record of an outer join is either.
 func TestNobodyIsToldAloneAndInAPair(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := New("app")
+		b := NewBuilder("app")
 		w := Within(0).Between(millis(rapid.Int64Range(0, 10).Draw(t, "before")), millis(rapid.Int64Range(0, 10).Draw(t, "after"))).Grace(millis(rapid.Int64Range(0, 10).Draw(t, "grace")))
 		To(OuterJoin(From(b, lefts), From(b, rights), w, "j", func(a, b *string) string { return show(a, b) }), results)
-		d, all := NewDriver(b), events(t, "events")
+		d, all := onePartition(b), events(t, "events")
 		for i, e := range all {
 			PipeRecord(d, []Topic[string, string]{lefts, rights}[e.time%2], Record[string, string]{Key: e.key, Value: fmt.Sprintf("(%d)", i), Timestamp: e.time})
 		}
@@ -114,11 +114,11 @@ func TestNobodyIsToldAloneAndInAPair(t *testing.T) {
 // TestRegroupedTablesForgetWhatGoes: a total is that of the rows there are.
 func TestRegroupedTablesForgetWhatGoes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := New("app")
+		b := NewBuilder("app")
 		group := func(n int64) string { return fmt.Sprint(n % 3) }
 		groups := GroupTable(TableFrom(b, in, "rows"), func(_ string, n int64) (string, int64) { return group(n), n })
 		counts := CountTable(groups, "counts")
-		d, rows := NewDriver(b), map[string]int64{}
+		d, rows := onePartition(b), map[string]int64{}
 		for _, e := range events(t, "events") {
 			if rows[e.key] = e.time; e.time > 40 {
 				delete(rows, e.key)
@@ -140,7 +140,7 @@ func TestRegroupedTablesForgetWhatGoes(t *testing.T) {
 // TestTableJoinsAreWhatTheTablesSay after any changes, for whoever follows the updates and for whoever looks.
 func TestTableJoinsAreWhatTheTablesSay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b, kind := New("app"), rapid.SampledFrom([]string{"inner", "left", "outer"}).Draw(t, "kind")
+		b, kind := NewBuilder("app"), rapid.SampledFrom([]string{"inner", "left", "outer"}).Draw(t, "kind")
 		x, y := TableFrom(b, lefts, "x"), TableFrom(b, rights, "y")
 		var joined *Table[string, string]
 		switch kind {
@@ -152,7 +152,7 @@ func TestTableJoinsAreWhatTheTablesSay(t *testing.T) {
 			joined = OuterJoinTables(x, y, show)
 		}
 		To(Updates(joined), results)
-		d, model := NewDriver(b), [2]map[string]string{{}, {}}
+		d, model := onePartition(b), [2]map[string]string{{}, {}}
 		for i, e := range events(t, "events") {
 			side, gone := int(e.time)%2, e.time > 40
 			value := fmt.Sprint(i, ".")

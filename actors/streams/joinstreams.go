@@ -94,7 +94,7 @@ func joinOne[K, V, W, A, B, R any](s *Stream[K, V], other Serde[W], p pairing, l
 		mine, theirs := openRows(t, p.mine, s.key, s.value), openRows(t, p.theirs, s.key, other)
 		alone := l.in(t)
 		return func(r Record[K, V]) {
-			if s.b.compatible && (r.NoKey || r.NoValue) {
+			if r.NoKey || r.NoValue {
 				alone.advance(r.Timestamp)
 				if !r.NoKey && r.Timestamp > mine.Latest() { // no row has this place yet; the tombstone moves the clock
 					mine.DeleteAt(mine.encode(r.Key), state.At{Time: r.Timestamp}, r.Timestamp)

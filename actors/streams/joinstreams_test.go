@@ -13,7 +13,7 @@ func TestJoinWindowsThatHoldNothingAreRefused(t *testing.T) {
 		Within(0).Between(-time.Second, 2*time.Second): false,
 		Within(0): false,
 	} {
-		b := New("app")
+		b := NewBuilder("app")
 		Join(From(b, lefts), From(b, rights), w, "j", concat)
 		if _, err := b.Build(); (err != nil) != refused {
 			t.Errorf("%+v: %v", w, err)

@@ -13,7 +13,7 @@ func TestRecordsWithoutAKeyComeThroughTheRepartitionOfALeftJoin(t *testing.T) {
 		"=left-":  func(s, other stream) stream { return LeftJoin(s, other, Within(time.Second), "j", orNobody) },
 		"=-outer": func(s, other stream) stream { return OuterJoin(other, s, Within(time.Second), "j", show) },
 	} {
-		b := New("app")
+		b := NewBuilder("app")
 		moved := Process(From(b, lefts), "pass", func(_ *Context, emit func(Record[string, string])) func(Record[string, string]) error {
 			return func(r Record[string, string]) error { emit(r); return nil }
 		})

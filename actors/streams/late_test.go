@@ -25,7 +25,7 @@ func TestSlidingWindowsHaveWhatCameInTime(t *testing.T) {
 		size, grace := unit*rapid.Int64Range(1, 12).Draw(t, "size"), unit*rapid.Int64Range(0, 12).Draw(t, "grace")
 		var all []arrival
 		told, doubtful, now := map[Windowed[string]]string{}, map[string]bool{}, int64(0)
-		play(t, ofWindows(folded(t, In(GroupByKey(either(New("app"))), Sliding(millis(size)).Grace(millis(grace))))), unit, func(_ bool, r line, got []line) {
+		play(t, ofWindows(folded(t, In(GroupByKey(either(NewBuilder("app"))), Sliding(millis(size)).Grace(millis(grace))))), unit, func(_ bool, r line, got []line) {
 			if r.whole() {
 				now = max(now, r.time)
 				all = append(all, arrival{line: r, now: now})
@@ -56,7 +56,7 @@ func TestSlidingWindowsHaveWhatCameInTime(t *testing.T) {
 // TestStreamJoinsHaveThePairsThatCameInTime, each once and as new as its newer record. Nobody is told alone while a partner can come in time, or after one has.
 func TestStreamJoinsHaveThePairsThatCameInTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		unit, b := units.Draw(t, "unit"), New("app")
+		unit, b := units.Draw(t, "unit"), NewBuilder("app")
 		span := func(label string) int64 { return unit * rapid.Int64Range(0, 12).Draw(t, label) }
 		before, after, grace := span("before"), span("after"), span("grace")
 		x, y, w := From(b, lefts), From(b, rights), Within(0).Between(millis(before), millis(after)).Grace(millis(grace))
@@ -65,10 +65,12 @@ func TestStreamJoinsHaveThePairsThatCameInTime(t *testing.T) {
 		var all []arrival
 		now, told := int64(0), map[string]bool{}
 		play(t, s, unit, func(right bool, r line, got []line) {
+			if r.key != "-" || kind > 0 { // a record that is dropped still advances the stream time
+				now = max(now, r.time)
+			}
 			if !r.whole() {
 				return
 			}
-			now = max(now, r.time)
 			may := map[line]bool{} // true: must
 			for _, a := range all {
 				l, rr := a.line, r

@@ -157,34 +157,25 @@ func align(l map[string]int32, joined []string, free map[string]bool) error {
 }
 
 func (t *Topology) checkLayout(l map[string]int32) error {
-	for _, c := range t.options.conflicts {
-		if widest(l, c.topics) > 1 {
-			return c.err
-		}
-	}
 	for _, p := range t.Parts {
 		if widest(l, p.Sources) == 0 && (len(p.Stores) > 0 || slices.ContainsFunc(p.Sinks, t.isInternal)) {
 			return fmt.Errorf("no topic matches %s, so the partition count of the internal topics is not known: "+
 				"create the first input topic", join(p.Sources))
 		}
 	}
-	if uneven := t.UnevenGroupings(l); len(uneven) > 0 && t.options.compatible {
-		return uneven[0]
-	}
-	return nil
+	return t.checkGroupings(l)
 }
 
-// UnevenGroupings returns an error for each store that takes keys from topics with different partition counts. A key
-// that is in several of them has a separate row for each. Layout refuses that, except in an application made with New,
-// where it is logged.
-func (t *Topology) UnevenGroupings(layout map[string]int32) (errs []error) {
+// checkGroupings refuses a store that takes keys from topics with different partition counts. A key that is in several
+// of them would have a separate row for each.
+func (t *Topology) checkGroupings(layout map[string]int32) error {
 	for _, g := range t.options.grouped {
 		topics := t.Expand(g.topics, layout)
 		if i := slices.IndexFunc(topics, func(topic string) bool { return layout[topic] != layout[topics[0]] }); i > 0 {
-			errs = append(errs, fmt.Errorf("store %s takes keys from %s and %s, which are not co-partitioned (%d and "+
+			return fmt.Errorf("store %s takes keys from %s and %s, which are not co-partitioned (%d and "+
 				"%d partitions): send the merged stream through streams.Repartition",
-				g.store, topics[0], topics[i], layout[topics[0]], layout[topics[i]]))
+				g.store, topics[0], topics[i], layout[topics[0]], layout[topics[i]])
 		}
 	}
-	return errs
+	return nil
 }

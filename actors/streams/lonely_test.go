@@ -28,7 +28,7 @@ func (w watched) Scan(from, to []byte, show func([]byte, state.Row) bool) bool {
 func TestAJoinWithASilentStreamCostsWhatItsWindowHolds(t *testing.T) {
 	const window, records = 100, 2000
 	for _, w := range []JoinWindow{Within(millis(window)), Within(0).Between(0, millis(window)), Within(time.Millisecond).Grace(millis(window))} {
-		b, shown := New("app"), 0
+		b, shown := NewBuilder("app"), 0
 		To(LeftJoin(From(b, lefts), From(b, rights), w, "j", orNobody), results)
 		topology, _ := b.Build()
 		task, _ := topology.Parts[0].NewTask(watched{Backend: state.NewMemory(), shown: &shown}, nil)

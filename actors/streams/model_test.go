@@ -25,7 +25,7 @@ func play(t *rapid.T, s *Stream[string, string], unit int64, see func(right bool
 	From(s.b, lefts)
 	From(s.b, rights)
 	To(s, results)
-	d, now := NewDriver(s.b), int64(0)
+	d, now := onePartition(s.b), int64(0)
 	for i := range rapid.IntRange(1, 40).Draw(t, "records") {
 		now += rapid.Int64Range(0, 5).Draw(t, "later")
 		r := line{rapid.SampledFrom([]string{"a", "b", "a", "aa", "-"}).Draw(t, "key"), fmt.Sprintf("(%d)", i), unit * max(0, now-rapid.Int64Range(0, 30).Draw(t, "late"))}
@@ -62,7 +62,7 @@ func TestOperatorsDoWhatTheirModelsDo(t *testing.T) {
 	} {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			unit := units.Draw(t, "unit")
-			s, model := operator(t, New("app"), func(label string) int64 { return unit * rapid.Int64Range(0, 12).Draw(t, label) })
+			s, model := operator(t, NewBuilder("app"), func(label string) int64 { return unit * rapid.Int64Range(0, 12).Draw(t, label) })
 			play(t, s, unit, func(right bool, r line, got []line) {
 				if want := model(right, r); !slices.Equal(got, want) {
 					t.Fatalf("of %v (right: %v) it made %v, not %v", r, right, got, want)
@@ -74,7 +74,7 @@ func TestOperatorsDoWhatTheirModelsDo(t *testing.T) {
 
 var units = rapid.SampledFrom([]int64{1, 10_000})
 
-func odd(_, v string) bool      { return v[len(v)-2]%2 == 1 }
+func odd(_, v string) bool      { return v != "" && v[len(v)-2]%2 == 1 }
 func concat(a, b string) string { return a + b }
 
 func either(b *Builder) *Stream[string, string] { return Merge(From(b, lefts), From(b, rights)) }
@@ -92,9 +92,10 @@ func statelessModel(_ *rapid.T, b *Builder, _ func(string) int64) (*Stream[strin
 	marked := Peek(MapValues(branches[1], func(v string) string { return v + "'" }), func(Record[string, string]) {})
 	return Repartition(Merge(twice, marked), "again"), func(_ bool, r line) []line {
 		switch {
+		case r.key == "aa":
 		case r.value == "-" && r.key != "-":
 			return r.with("-")
-		case r.value == "-" || r.key == "aa":
+		case r.value == "-":
 		case odd("", r.value):
 			return []line{{r.value, strings.Trim(r.key, "-") + "1", r.time}, {r.value, strings.Trim(r.key, "-") + "2", r.time}}
 		case r.key != "-":
@@ -116,7 +117,12 @@ func (l line) whole() bool { return l.key != "-" && l.value != "-" }
 
 // folded is one of the two ways to put values one after the other.
 func folded[R any](t *rapid.T, g Grouped[string, string, R]) *Table[R, string] {
-	if rapid.Bool().Draw(t, "reduce") {
+	return foldedBy(rapid.Bool().Draw(t, "reduce"), g)
+}
+
+// foldedBy uses Reduce if reduce is set. Its result is null until a value that is not null has arrived.
+func foldedBy[R any](reduce bool, g Grouped[string, string, R]) *Table[R, string] {
+	if reduce {
 		return Reduce(g, "s", concat)
 	}
 	return AggregateSessions(g, "s", concat, concat)
@@ -135,13 +141,20 @@ func aggregateModel(t *rapid.T, b *Builder, _ func(string) int64) (*Stream[strin
 func hoppingModel(t *rapid.T, b *Builder, span func(string) int64) (*Stream[string, string], model) {
 	every, grace, all, now := span("every")+units.Draw(t, "more"), span("grace"), sums{}, int64(0)
 	size := every * rapid.Int64Range(2, 7).Draw(t, "halves") / 2
-	return ofWindows(folded(t, In(GroupByKey(either(b)), Hopping(millis(size), millis(every)).Grace(millis(grace))))), func(_ bool, r line) (out []line) {
-		if !r.whole() {
+	reduce, w := rapid.Bool().Draw(t, "reduce"), Hopping(millis(size), millis(every)).Grace(millis(grace))
+	return ofWindows(foldedBy(reduce, In(GroupByKey(either(b)), w))), func(_ bool, r line) (out []line) {
+		if r.key == "-" {
 			return nil
 		}
+		r.value = strings.Trim(r.value, "-") // a null value is aggregated as the zero value
 		now = max(now, r.time)
 		for start := r.time - r.time%every; start >= 0 && start+size > r.time && start+size+grace > now; start -= every {
-			out = append(out, all.add(fmt.Sprint(Windowed[string]{r.key, start, start + size}), r))
+			key := fmt.Sprint(Windowed[string]{r.key, start, start + size})
+			if reduce && all[key].value+r.value == "" {
+				out = append(out, line{key, "-", r.time})
+			} else {
+				out = append(out, all.add(key, r))
+			}
 		}
 		slices.Reverse(out)
 		return out
@@ -151,10 +164,12 @@ func hoppingModel(t *rapid.T, b *Builder, span func(string) int64) (*Stream[stri
 // sessionModel: a session is closed when the gap and the grace have passed since its end. Nothing is added to it then, and no such session begins.
 func sessionModel(t *rapid.T, b *Builder, span func(string) int64) (*Stream[string, string], model) {
 	gap, grace, open, now := span("gap"), span("grace"), map[Windowed[string]]string{}, int64(0)
-	return ofWindows(folded(t, In(GroupByKey(either(b)), Session(millis(gap)).Grace(millis(grace))))), func(_ bool, r line) (out []line) {
-		if !r.whole() {
+	reduce, w := rapid.Bool().Draw(t, "reduce"), Session(millis(gap)).Grace(millis(grace))
+	return ofWindows(foldedBy(reduce, In(GroupByKey(either(b)), w))), func(_ bool, r line) (out []line) {
+		if r.key == "-" {
 			return nil
 		}
+		r.value = strings.Trim(r.value, "-") // a null value is aggregated as the zero value
 		now = max(now, r.time)
 		maps.DeleteFunc(open, func(s Windowed[string], _ string) bool { return s.End+gap+grace < now })
 		joint, value := Windowed[string]{r.key, r.time, r.time}, ""
@@ -167,6 +182,9 @@ func sessionModel(t *rapid.T, b *Builder, span func(string) int64) (*Stream[stri
 		}
 		if joint.End+gap+grace < now {
 			return nil
+		}
+		if reduce && value+r.value == "" {
+			return []line{{fmt.Sprint(joint), "-", joint.End}}
 		}
 		if open[joint] = value + r.value; joint.Start == joint.End {
 			out = nil // the session of an instant is replaced, not deleted

@@ -2,15 +2,10 @@ package streams
 
 import "reflect"
 
-// nullRules is a Builder, or the options of its topology.
-type nullRules interface{ nilIsNull() bool }
-
-func (o *options) nilIsNull() bool { return o.compatible }
-
 // nilTest returns a function that reports whether a T stands for null. It returns nil if no T does: only nil pointers
-// do, and not in an application made with New.
-func nilTest[T any](b nullRules) func(T) bool {
-	if !b.nilIsNull() || reflect.TypeFor[T]().Kind() != reflect.Pointer {
+// do.
+func nilTest[T any]() func(T) bool {
+	if reflect.TypeFor[T]().Kind() != reflect.Pointer {
 		return nil
 	}
 	var null T
@@ -18,8 +13,8 @@ func nilTest[T any](b nullRules) func(T) bool {
 }
 
 // isNull is nilTest for any type.
-func isNull[T any](b nullRules) func(T) bool {
-	if test := nilTest[T](b); test != nil {
+func isNull[T any]() func(T) bool {
+	if test := nilTest[T](); test != nil {
 		return test
 	}
 	return func(T) bool { return false }
@@ -27,14 +22,14 @@ func isNull[T any](b nullRules) func(T) bool {
 
 // mapsNull reports whether a function from V to V2 can tell a null value from others, and can return one. Otherwise a
 // tombstone stays a tombstone whatever the function returns.
-func mapsNull[V, V2 any](b *Builder) bool { return nilTest[V](b) != nil && nilTest[V2](b) != nil }
+func mapsNull[V, V2 any]() bool { return nilTest[V]() != nil && nilTest[V2]() != nil }
 
 // markingNulls sets NoKey and NoValue for nil pointers before next gets a record.
-func markingNulls[K, V any](b *Builder, next receiver[K, V]) receiver[K, V] {
-	if nilTest[K](b) == nil && nilTest[V](b) == nil {
+func markingNulls[K, V any](next receiver[K, V]) receiver[K, V] {
+	if nilTest[K]() == nil && nilTest[V]() == nil {
 		return next
 	}
-	noKey, noValue := isNull[K](b), isNull[V](b)
+	noKey, noValue := isNull[K](), isNull[V]()
 	return func(r Record[K, V]) {
 		r.NoKey, r.NoValue = r.NoKey || noKey(r.Key), r.NoValue || noValue(r.Value)
 		next(r)

@@ -28,39 +28,38 @@ func TestTombstonesFollowTheRulesOfKafkaStreams(t *testing.T) {
 	type stream = *Stream[string, string]
 	european := func(k, _ string) bool { return strings.HasPrefix(k, "eu:") }
 	for name, c := range map[string]struct {
-		step       func(stream) stream
-		want, prev []string
+		step func(stream) stream
+		want []string
 	}{
 		"filter": {
-			func(s stream) stream { return Filter(s, european) }, []string{"eu:b=-"}, []string{"us:a=-", "eu:b=-"},
+			func(s stream) stream { return Filter(s, european) }, []string{"eu:b=-"},
 		},
 		"branch": {
 			func(s stream) stream { b := Branch(s, european); return Merge(b[0], b[1]) },
-			[]string{"us:a=-", "eu:b=-"}, []string{"us:a=-", "us:a=-", "eu:b=-", "eu:b=-"},
+			[]string{"us:a=-", "eu:b=-"},
 		},
 		"select key": {
 			func(s stream) stream { return SelectKey(s, func(k, _ string) string { return k[3:] }) },
-			[]string{"a=-", "b=-"}, nil,
+			[]string{"a=-", "b=-"},
 		},
 		"map": {
 			func(s stream) stream { return Map(s, func(k, _ string) (string, string) { return k[:2], "x" }) },
-			[]string{"us=-", "eu=-"}, nil,
+			[]string{"us=-", "eu=-"},
 		},
 		"flat map values": {
 			func(s stream) stream {
 				return FlatMapValues(s, func(_, _ string, emit func(string)) error { emit("x"); return nil })
 			},
-			[]string{"us:a=-", "eu:b=-"}, []string{"us:a=-", "eu:b=-"},
+			[]string{"us:a=-", "eu:b=-"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for b, want := range map[*Builder][]string{NewBuilder("app"): c.want, newBuilder("app"): c.prev} {
-				To(c.step(From(b, words)), results)
-				d := NewDriver(b)
-				pipeAt(d, words, "us:a", "-", 1)
-				pipeAt(d, words, "eu:b", "-", 1)
-				expect(t, texts(d, results), want...)
-			}
+			b := NewBuilder("app")
+			To(c.step(From(b, words)), results)
+			d := NewDriver(b)
+			pipeAt(d, words, "us:a", "-", 1)
+			pipeAt(d, words, "eu:b", "-", 1)
+			expect(t, texts(d, results), c.want...)
 		})
 	}
 }

@@ -39,9 +39,9 @@ func TestAResultMayBeChangedInPlace(t *testing.T) {
 			return bySize(AggregateTable(rows, "sets", noted, func(set map[string]bool, _ string) map[string]bool { return set }))
 		},
 	} {
-		b := New("app")
+		b := NewBuilder("app")
 		table := sizes(From(b, words))
-		d := NewDriver(b)
+		d := onePartition(b)
 		PipeRecord(d, words, Record[string, string]{Key: "k", Value: "a", Timestamp: 1})
 		PipeRecord(d, words, Record[string, string]{Key: "k", Value: "b", Timestamp: 2})
 		ones, _ := Get(d, table, 1)

@@ -29,7 +29,7 @@ func expect(t *testing.T, got []string, want ...string) {
 }
 
 func TestWordsAreCountedAcrossARepartition(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	each := FlatMap(From(b, words), func(_, line string, emit func(string, string)) {
 		for _, w := range strings.Fields(line) {
 			emit(w, w)
@@ -37,7 +37,7 @@ func TestWordsAreCountedAcrossARepartition(t *testing.T) {
 	})
 	counts := Count(GroupByKey(each), "counts")
 	To(MapValues(Updates(counts), func(n int64) string { return fmt.Sprint(n) }), results)
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, words, "1", "to be or")
 	Pipe(d, words, "2", "not to be")
 	expect(t, texts(d, results), "to=1", "be=1", "or=1", "not=1", "to=2", "be=2")
@@ -48,24 +48,24 @@ func TestWordsAreCountedAcrossARepartition(t *testing.T) {
 }
 
 func TestTombstonesGoWhereTheyCanDelete(t *testing.T) {
-	b := New("app")
-	long := Filter(From(b, words), func(_, v string) bool { return len(v) > 2 })
+	b := NewBuilder("app")
+	long := Filter(From(b, words), func(_, v string) bool { return v == "" || len(v) > 2 })
 	branches := Branch(MapValues(long, strings.ToUpper), func(_, v string) bool { return v < "M" })
 	table := ToTable(Merge(branches[0], branches[1]), "latest")
 	To(Updates(table), results)
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, words, "a", "zebra")
 	Pipe(d, words, "a", "ox")
 	Pipe(d, words, "b", "bear")
 	PipeRecord(d, words, Record[string, string]{Key: "a", NoValue: true})
-	expect(t, texts(d, results), "a=ZEBRA", "b=BEAR", "a=-", "a=-")
+	expect(t, texts(d, results), "a=ZEBRA", "b=BEAR", "a=-")
 	if _, ok := Get(d, table, "a"); ok {
 		t.Error("a deleted key is still there")
 	}
 }
 
 func TestProcessorsHaveStoresAndTimers(t *testing.T) {
-	b, seen := New("app"), KeyValue[string, int]("seen")
+	b, seen := NewBuilder("app"), KeyValue[string, int]("seen")
 	To(Process(From(b, words), "count", func(c *Context, emit func(Record[string, string])) func(Record[string, string]) error {
 		counts := seen.In(c)
 		tell := func(at time.Time) error {
@@ -83,7 +83,7 @@ func TestProcessorsHaveStoresAndTimers(t *testing.T) {
 			return nil
 		}
 	}, seen), results)
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, words, "a", "")
 	Pipe(d, words, "a", "")
 	d.Advance(59 * time.Second)
@@ -96,7 +96,7 @@ func TestProcessorsHaveStoresAndTimers(t *testing.T) {
 
 // TestAnEmptyKeyIsAKey to a partitioner, which gives a nil one any partition.
 func TestAnEmptyKeyIsAKey(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	table := TableFrom(b, words, "latest")
 	topology, _ := b.Build()
 	if _, by, err := Where(topology, table, ""); by == nil || err != nil {
@@ -105,9 +105,9 @@ func TestAnEmptyKeyIsAKey(t *testing.T) {
 }
 
 func TestFailuresNameTheRecord(t *testing.T) {
-	b, numbers := New("app"), Topic[string, int64]{Name: "numbers"}
+	b, numbers := NewBuilder("app"), Topic[string, int64]{Name: "numbers"}
 	To(MapValues(From(b, numbers), func(n int64) int64 { return 10 / n }), numbers2)
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, numbers, "a", 5)
 	var e *RecordError
 	if err := d.Step(Input{Topic: "numbers", Value: []byte("no number")}); !errors.As(err, &e) || !e.Unread || e.Offset != 1 {
@@ -125,7 +125,7 @@ func TestFailuresNameTheRecord(t *testing.T) {
 var numbers2 = Topic[string, int64]{Name: "numbers2"}
 
 func TestBuildSaysAllThatIsWrong(t *testing.T) {
-	b := New("")
+	b := NewBuilder("")
 	s := From(b, words)
 	Count(In(GroupByKey(s), Hopping(time.Second, time.Minute)), "")
 	Count(GroupByKey(s), "n")
@@ -139,7 +139,7 @@ func TestBuildSaysAllThatIsWrong(t *testing.T) {
 }
 
 func TestPartsAreWhatNoTopicSeparates(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	users := TableFrom(b, lefts, "users")
 	joined := JoinTable(SelectKey(From(b, words), func(_, v string) string { return v }), users, "by-user", func(v, user string) string { return v + user })
 	To(joined, results)

@@ -8,7 +8,7 @@ import (
 
 // The record went nowhere, after it had changed the stores on its way.
 func TestAProcessorThatEmitsWhileItStartsIsToldSo(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	To(Process(From(b, words), "early", func(_ *Context, emit func(Record[string, string])) func(Record[string, string]) error {
 		emit(Record[string, string]{Key: "k", Value: "hello"})
 		return func(Record[string, string]) error { return nil }
@@ -18,5 +18,5 @@ func TestAProcessorThatEmitsWhileItStartsIsToldSo(t *testing.T) {
 			t.Errorf("it is told: %s", said)
 		}
 	}()
-	NewDriver(b)
+	onePartition(b)
 }

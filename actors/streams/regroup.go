@@ -22,7 +22,7 @@ func (g Regrouped[K, V]) With(key Serde[K], value Serde[V]) Regrouped[K, V] {
 func GroupTable[K, V, K2, V2 any](t *Table[K, V], by func(K, V) (K2, V2)) Regrouped[K2, V2] {
 	key := Default[K2]()
 	complete := key.loss() == nil // equal bytes mean equal keys
-	noKey, noValue := isNull[K2](t.b), isNull[V2](t.b)
+	noKey, noValue := isNull[K2](), isNull[V2]()
 	at := step(t.b, "group table", func(t *Task, next receiver[K2, change[V2]]) receiver[K, change[V]] {
 		same := func(a, b K2) bool {
 			if reflect.DeepEqual(a, b) {
@@ -82,33 +82,20 @@ func AggregateTableWith[K, V, A any](g Regrouped[K, V], store string, a Aggregat
 	if a.Add == nil || a.Subtract == nil || a.Merge != nil {
 		s.b.fail("the Aggregator of store %q needs Add and Subtract, and no Merge", store)
 	}
-	add, subtract := a.apply(s.b, a.Add), a.apply(s.b, a.Subtract)
+	add, subtract := a.apply(a.Add), a.apply(a.Subtract)
 	var at *node
 	at = step(s.b, "aggregate "+store, func(t *Task, next receiver[K, change[A]]) receiver[K, change[V]] {
 		rows, next := openRows(t, store, s.key, value), cached(t, store, s.key, next)
 		rows.tellsOld = at.tellsOld()
-		probe := newAggregateProbe[A, change[V]](t, store, value)
 		return func(r Record[K, change[V]]) {
 			key := rows.encode(r.Key)
 			old, timestamp, had := rows.get(key)
-			if !had && !r.Value.has && !s.b.compatible {
-				return
+			c := change[A]{old: old, had: had, new: rows.lend(old, had), has: had}
+			if r.Value.had && had {
+				c.new, c.has = subtract(t, c.new, true, r.Key, r.Value.old)
 			}
-			update := func(aggregate A, v change[V]) (A, bool) {
-				has := had
-				if v.had && had {
-					aggregate, has = subtract(t, aggregate, true, r.Key, v.old)
-				}
-				if v.has {
-					aggregate, has = add(t, aggregate, has, r.Key, v.new)
-				}
-				return aggregate, has
-			}
-			c := change[A]{old: old, had: had}
-			if probe.active() {
-				c.new, c.has = probe.update(key, rows.lend(old, had), had, r.Value, update)
-			} else {
-				c.new, c.has = update(rows.lend(old, had), r.Value)
+			if r.Value.has {
+				c.new, c.has = add(t, c.new, c.has, r.Key, r.Value.new)
 			}
 			timestamp = max(r.Timestamp, timestamp)
 			if rows.write(key, &c, timestamp) {

@@ -43,7 +43,6 @@ func repartition[K, V any](s *Stream[K, V], name string, keyless bool, by partit
 	}
 	checkRoundTrip(s.b, s.key, "the keys of topic "+topic.Name)
 	checkRoundTrip(s.b, s.value, "the values of topic "+topic.Name)
-	probeKeys(s, topic.Name)
 	by.assumed, by.mixed = false, false
 	sink(s, destination[K, V]{Topic: topic, internal: true, dropKeyless: !keyless, by: &by})
 	return &Stream[K, V]{b: s.b, at: source(s.b, topic, true), key: s.key, value: s.value, by: by}
@@ -76,9 +75,7 @@ func (s *Stream[K, V]) gathered(store string) *Stream[K, V] {
 		return repartition(s, store, false, s.ownPartitioning())
 	}
 	s.b.grouped = append(s.b.grouped, grouping{store, originsOf(s.at)})
-	if s.b.compatible || s.by.mixed {
-		copartition(s.b, "store "+store, s.keyed(), s.keyed())
-	}
+	copartition(s.b, "store "+store, s.keyed(), s.keyed())
 	s.watchGrouping(store)
 	return s
 }

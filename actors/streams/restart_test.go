@@ -13,7 +13,7 @@ import (
 
 // everything is an application with a store of each kind.
 func everything() *Builder {
-	b := New("app")
+	b := NewBuilder("app")
 	x, y := From(b, lefts), From(b, rights)
 	To(OuterJoin(x, y, Within(5*time.Millisecond).Grace(5*time.Millisecond), "j", show), results)
 	for i, w := range []Windows{Hopping(10*time.Millisecond, 5*time.Millisecond), Sliding(5 * time.Millisecond), Session(5 * time.Millisecond)} {
@@ -119,7 +119,7 @@ func TestARestartChangesNoAnswer(t *testing.T) {
 }
 
 func TestSuppressionKeepsItsClockAfterAnOutOfOrderRecord(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	To(Updates(UntilTimeLimit(ToTable(From(b, lefts), "latest"), "calm", 20*time.Millisecond)), results)
 	topology, err := b.Build()
 	if err != nil {

@@ -1,8 +1,6 @@
 package streams
 
 import (
-	"errors"
-	"fmt"
 	"reflect"
 
 	"github.com/troupe-broker/troupe/actors/streams/internal/lossy"
@@ -22,14 +20,9 @@ const (
 func (f format) isJSON() bool { return f == formatJSON || f == formatDefaultJSON }
 
 // checkRoundTrip fails the build if values are not read back as they were written to a store or a repartition topic.
-// For an application made with New, an omitted field is a warning, and the probes of lossprobe.go apply.
 func checkRoundTrip[T any](b *Builder, s Serde[T], what string) {
 	err := s.loss()
-	if _, omitted := errors.AsType[lossy.Omission](err); omitted && !b.compatible {
-		b.warnings = append(b.warnings, fmt.Errorf("%s are read back incomplete: %w", what, err))
-		return
-	}
-	if err == nil && b.compatible && s.format == formatDefaultJSON && s.Loses != nil {
+	if err == nil && s.format == formatDefaultJSON && s.Loses != nil {
 		strict := lossy.JSON
 		strict.Untyped = true
 		err = strict.Check(reflect.TypeFor[T]())
@@ -51,7 +44,7 @@ func checkExternal[T any](b *Builder, s Serde[T], what string) {
 	if t := reflect.TypeFor[T](); s.format.isJSON() && lossy.JSON.Empty(t) {
 		b.fail("%s has type %s, whose JSON is empty: export its fields, or set a serde in the Topic", what, t)
 	}
-	if b.compatible && s.format == formatDefaultWindowed {
+	if s.format == formatDefaultWindowed {
 		b.fail("%s is windowed, and its format is not known: set it to TimeWindowed or SessionWindowed in the Topic",
 			what)
 	}
@@ -82,18 +75,4 @@ func (s Serde[T]) loss() error {
 		return nil
 	}
 	return s.Loses()
-}
-
-// Strict reports whether the application was made with NewBuilder. One made with New gets a warning instead of an error
-// for what is only possibly wrong.
-func (t *Topology) Strict() bool { return t.options == nil || t.options.compatible }
-
-// LogWarnings calls log, which is like slog.Logger.Warn, for each serde that only a Strict application may not use.
-func (t *Topology) LogWarnings(log func(msg string, args ...any)) {
-	if t.Strict() {
-		return
-	}
-	for _, err := range t.options.warnings {
-		log("results are wrong if they depend on a field that is not stored", "application", t.Name, "err", err)
-	}
 }

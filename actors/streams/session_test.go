@@ -6,10 +6,10 @@ import (
 )
 
 func TestASessionOfOneMomentIsOneRow(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	sessions := Count(In(GroupByKey(From(b, words)), Session(time.Minute)), "sessions")
 	perKey := CountTable(GroupTable(sessions, func(w Windowed[string], n int64) (string, int64) { return w.Key, n }), "per-key")
-	d := NewDriver(b)
+	d := onePartition(b)
 	Pipe(d, words, "k", "a")
 	Pipe(d, words, "k", "b")
 	if n, _ := Get(d, perKey, "k"); n != 1 {

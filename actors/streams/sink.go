@@ -26,7 +26,7 @@ func ToRoute[K, V any](s *Stream[K, V], topic Topic[K, V], route Route[K, V]) {
 	} else if topic.Name != "" && route.Topic != nil {
 		s.b.fail("output topic %s would be ignored, because Route.Topic is set: remove its name", topic.Name)
 	}
-	if s.b.compatible && s.key.format == formatWindowed {
+	if s.key.format == formatWindowed {
 		topic.Key = topic.Key.or(s.key)
 	}
 	topic = topic.filled()
@@ -54,7 +54,7 @@ func sink[K, V any](s *Stream[K, V], d destination[K, V]) {
 		n.does = "write to the topic of each record"
 	}
 	n.start = func(t *Task) {
-		dropKeyless := d.dropKeyless && (!s.b.compatible || !s.b.reachesLeftJoin(n))
+		dropKeyless := d.dropKeyless && !s.b.reachesLeftJoin(n)
 		t.receivers[n.id] = receiver[K, V](func(r Record[K, V]) {
 			if r.NoKey && dropKeyless {
 				t.drop(NullKey)

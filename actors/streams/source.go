@@ -52,7 +52,7 @@ func source[K, V any](b *Builder, topic Topic[K, V], internal bool) *node {
 	n := b.add("read " + topic.Name)
 	n.source, n.internal = topic.Name, internal
 	n.start = func(t *Task) {
-		next := markingNulls(b, children[K, V](t, n))
+		next := markingNulls(children[K, V](t, n))
 		t.sources[topic.Name] = append(t.sources[topic.Name], reader{func(in *Input, pass bool) error {
 			var r Record[K, V]
 			if err := parse(&topic, in, &r, !internal); err != nil {

@@ -36,7 +36,7 @@ func (s Store[K, V]) attach(b *Builder, processor *node) {
 
 // In is the store in the task of a processor.
 func (s Store[K, V]) In(c *Context) *View[K, V] {
-	return &View[K, V]{Store: s, task: c.task, rows: c.store(s.name), null: isNull[V](c.task.Part.options)}
+	return &View[K, V]{Store: s, task: c.task, rows: c.store(s.name), null: isNull[V]()}
 }
 
 func (c *Context) store(name string) *state.Store {

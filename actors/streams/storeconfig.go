@@ -20,8 +20,7 @@ type StoreConfig struct {
 	// is for the store of a table that is not versioned.
 	Cache bool
 	// AllowEmpty lets the store start without the state for input that the application has already consumed: because
-	// the store is new, or because its changelog was deleted. Otherwise the application refuses to run. One made
-	// with New does not need it for a new store.
+	// the store is new, or because its changelog was deleted. Otherwise the application refuses to run.
 	AllowEmpty bool
 }
 
@@ -49,7 +48,7 @@ func newSourceTable[K, V any](s *Stream[K, V]) sourceTable {
 		} else if err != nil && s.b.onDeserialization == nil {
 			return fmt.Errorf("offset %d is unreadable, and there is no Builder.OnDeserializationError to skip it: %w",
 				in.Offset, err)
-		} else if err != nil || r.NoKey || isNull[K](s.b)(r.Key) {
+		} else if err != nil || r.NoKey || isNull[K]()(r.Key) {
 			return nil
 		}
 		key, err := s.key.Append(nil, r.Key)
@@ -57,7 +56,7 @@ func newSourceTable[K, V any](s *Stream[K, V]) sourceTable {
 			return err
 		}
 		var value []byte
-		if !r.NoValue && !isNull[V](s.b)(r.Value) {
+		if !r.NoValue && !isNull[V]()(r.Value) {
 			if value, err = s.value.Append([]byte{}, r.Value); err != nil {
 				return err
 			}

@@ -40,7 +40,7 @@ func With[K, V any](s *Stream[K, V], key Serde[K], value Serde[V]) *Stream[K, V]
 func Filter[K, V any](s *Stream[K, V], keep func(K, V) bool) *Stream[K, V] {
 	return s.after(step(s.b, "filter", func(t *Task, next receiver[K, V]) receiver[K, V] {
 		return func(r Record[K, V]) {
-			if r.NoValue && !s.b.compatible || keep(r.Key, r.Value) {
+			if keep(r.Key, r.Value) {
 				next(r)
 			}
 		}
@@ -54,7 +54,7 @@ func MapValues[K, V, V2 any](s *Stream[K, V], to func(V) V2) *Stream[K, V2] {
 
 // MapValuesWithKey is MapValues for a function that needs the key or can fail. Its error is a processing error.
 func MapValuesWithKey[K, V, V2 any](s *Stream[K, V], to func(K, V) (V2, error)) *Stream[K, V2] {
-	seesNull := mapsNull[V, V2](s.b)
+	seesNull := mapsNull[V, V2]()
 	return withValues[V2](s, step(s.b, "map values", func(t *Task, next receiver[K, V2]) receiver[K, V] {
 		return func(r Record[K, V]) {
 			var v V2
@@ -72,7 +72,7 @@ func MapValuesWithKey[K, V, V2 any](s *Stream[K, V], to func(K, V) (V2, error)) 
 // FlatMapValues makes a record of each value that to emits. The key stays, so no repartitioning follows. A tombstone is
 // treated as by MapValues. An error is a processing error; what was emitted before it remains.
 func FlatMapValues[K, V, V2 any](s *Stream[K, V], to func(key K, value V, emit func(V2)) error) *Stream[K, V2] {
-	seesNull := mapsNull[V, V2](s.b)
+	seesNull := mapsNull[V, V2]()
 	return withValues[V2](s, step(s.b, "flat map values", func(t *Task, next receiver[K, V2]) receiver[K, V] {
 		var from Record[K, V]
 		emit := func(value V2) { next(with(from, from.Key, value)) }
@@ -96,7 +96,7 @@ func Map[K, V, K2, V2 any](s *Stream[K, V], to func(K, V) (K2, V2)) *Stream[K2, 
 
 // FlatMap makes any number of records of each: those that to emits. A tombstone is treated as by Map.
 func FlatMap[K, V, K2, V2 any](s *Stream[K, V], to func(key K, value V, emit func(K2, V2))) *Stream[K2, V2] {
-	seesNull := mapsNull[V, V2](s.b)
+	seesNull := mapsNull[V, V2]()
 	at := step(s.b, "map", func(t *Task, next receiver[K2, V2]) receiver[K, V] {
 		var from Record[K, V]
 		emit := func(key K2, value V2) {
@@ -107,10 +107,8 @@ func FlatMap[K, V, K2, V2 any](s *Stream[K, V], to func(key K, value V, emit fun
 			next(out)
 		}
 		return func(r Record[K, V]) {
-			if !r.NoValue || s.b.compatible {
-				from = r
-				to(r.Key, r.Value, emit)
-			}
+			from = r
+			to(r.Key, r.Value, emit)
 		}
 	}, s.at)
 	return &Stream[K2, V2]{b: s.b, at: at, key: Default[K2](), value: Default[V2](), moved: true}
@@ -145,10 +143,6 @@ func Branch[K, V any](s *Stream[K, V], conditions ...func(K, V) bool) []*Stream[
 			}
 			chosen := t.shared[shared].(*int)
 			return func(r Record[K, V]) {
-				if r.NoValue && !s.b.compatible {
-					next(r)
-					return
-				}
 				if i == 0 { // the branches get a record in order, and the conditions are evaluated once
 					*chosen = -1 // if one of them panics
 					*chosen = first(conditions, r.Key, r.Value)
@@ -175,7 +169,7 @@ func first[K, V any](conditions []func(K, V) bool, key K, value V) int {
 func Merge[K, V any](s *Stream[K, V], more ...*Stream[K, V]) *Stream[K, V] {
 	out, from := *s.after(nil), []*node{s.at}
 	for _, other := range more {
-		if !s.b.compatible || !slices.Contains(from, other.at) {
+		if !slices.Contains(from, other.at) {
 			from = append(from, other.at)
 		}
 		if out.moved = out.moved || other.moved; !out.moved {

@@ -14,7 +14,7 @@ import (
 // TestASuppressionFailsWhenMoreWindowsAreOpenThanItsBound, and no sooner, whichever of them an earlier task has left to it. Sessions also go without being told.
 func TestASuppressionFailsWhenMoreWindowsAreOpenThanItsBound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b, free, bound := New("app"), New("app"), rapid.IntRange(0, 6).Draw(t, "bound")
+		b, free, bound := NewBuilder("app"), NewBuilder("app"), rapid.IntRange(0, 6).Draw(t, "bound")
 		w := rapid.SampledFrom([]Windows{Tumbling(10 * time.Millisecond), Session(5 * time.Millisecond)}).Draw(t, "windows").Grace(10 * time.Millisecond)
 		UntilWindowCloses(Count(In(GroupByKey(From(b, lefts)), w), "n"), "bound", FailBeyond(bound))
 		UntilWindowCloses(Count(In(GroupByKey(From(free, lefts)), w), "n"), "free")
@@ -51,7 +51,7 @@ func lifeOf(t *rapid.T, b *Builder) *life {
 
 func TestBoundsThatMakeNoSenseAreRefused(t *testing.T) {
 	for says, bound := range map[string][]Bound{"before they close": {TellEarlyBeyond(1)}, "must not be negative": {FailBeyond(-1)}, "one key limit": {FailBeyond(1), FailBeyond(2)}} {
-		b := New("app")
+		b := NewBuilder("app")
 		UntilWindowCloses(Count(In(GroupByKey(From(b, lefts)), Tumbling(time.Second)), "n"), "final", bound...)
 		if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: %v", bound, err)

@@ -11,7 +11,7 @@ import (
 
 // pictured has three parts, of which two read what the other writes, and everything that has a shape.
 func pictured(t *testing.T) *Topology {
-	b := New("app")
+	b := NewBuilder("app")
 	both := func(a, b string) string { return a + b }
 	To(Updates(JoinForeign(TableFrom(b, lefts, "<x>"), VersionedTableFrom(b, rights, "y", time.Hour), "f", named, both)), results)
 	Count(GroupByKey(JoinGlobal(From(b, words), GlobalTableFrom(b, Topic[string, string]{Name: "names"}), named, both)), "n")

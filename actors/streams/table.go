@@ -205,7 +205,7 @@ func MapTable[K, V, V2 any](t *Table[K, V], to func(V) V2) *Table[K, V2] {
 // MapTableWithKey is MapTable for a function that needs the key. It is called again whenever a row is read, so it must
 // give the same result each time.
 func MapTableWithKey[K, V, V2 any](t *Table[K, V], to func(K, V) V2) *Table[K, V2] {
-	null := isNull[V2](t.b)
+	null := isNull[V2]()
 	return derive(t, "map table", Default[V2](), func(key K, v V) (V2, bool) {
 		out := to(key, v)
 		return out, !null(out)

@@ -44,7 +44,7 @@ func (t *Topic[K, V]) fill() {
 }
 
 func encodeAlone[T any](s *Serde[T], v T, o *Output, key bool) (b []byte, err error) {
-	if isNull[T](&options{compatible: true})(v) {
+	if isNull[T]()(v) {
 		return nil, nil
 	}
 	b, o.Headers, err = s.appendRecord([]byte{}, v, o.Headers, key, true)

@@ -13,7 +13,7 @@ import (
 )
 
 func lookingBack(history time.Duration) *Builder {
-	b := New("app")
+	b := NewBuilder("app")
 	To(LeftJoinTable(From(b, lefts), VersionedTableFrom(b, rights, "rows", history), "j", func(_ string, row *string) string { return show(row, nil) }), results)
 	return b
 }
@@ -65,7 +65,7 @@ func TestStreamsMeetTheRowOfTheirTime(t *testing.T) {
 }
 
 func TestOlderVersionsChangeNothingThatIsMadeOfATable(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	x, y := MapTable(VersionedTableFrom(b, lefts, "x", time.Second), strings.ToUpper), VersionedTableFrom(b, rights, "y", time.Second)
 	both := func(a, b string) string { return a + b }
 	byKey := JoinTables(x, y, both)
@@ -73,7 +73,7 @@ func TestOlderVersionsChangeNothingThatIsMadeOfATable(t *testing.T) {
 	counts := CountTable(GroupTable(x, func(_, v string) (string, string) { return v, v }), "n")
 	To(Merge(Updates(byKey), Updates(foreign)), results)
 	To(Updates(x), words)
-	d := NewDriver(b)
+	d := onePartition(b)
 	PipeRecord(d, lefts, Record[string, string]{Key: "k", Value: "new", Timestamp: 2000})
 	PipeRecord(d, rights, Record[string, string]{Key: "k", Value: "new", Timestamp: 2000})
 	for _, topic := range []Topic[string, string]{lefts, rights} {
@@ -95,7 +95,7 @@ func TestOlderVersionsChangeNothingThatIsMadeOfATable(t *testing.T) {
 }
 
 func TestVersionedTablesAreNotSuppressed(t *testing.T) {
-	b := New("app")
+	b := NewBuilder("app")
 	UntilTimeLimit(VersionedTableFrom(b, lefts, "x", -time.Second), "calm", time.Second)
 	_, err := b.Build()
 	for _, want := range []string{"cannot be negative", "would lose versions"} {

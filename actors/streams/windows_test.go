@@ -27,7 +27,7 @@ var in = Topic[string, int64]{Name: "in"}
 func counted(b *Builder, w Windows, all []event) map[Windowed[string]]int64 {
 	out := Topic[Windowed[string], int64]{Name: "out"}
 	To(Updates(Count(In(GroupByKey(From(b, in)), w), "counts")), out)
-	d := NewDriver(b)
+	d := onePartition(b)
 	for _, e := range all {
 		PipeRecord(d, in, Record[string, int64]{Key: e.key, Timestamp: e.time})
 	}
@@ -59,7 +59,7 @@ func TestTimeWindowsHaveWhatCameInTime(t *testing.T) {
 				}
 			}
 		}
-		check(t, counted(New("app"), Hopping(millis(size), millis(every)).Grace(millis(grace)), all), want)
+		check(t, counted(NewBuilder("app"), Hopping(millis(size), millis(every)).Grace(millis(grace)), all), want)
 	})
 }
 
@@ -80,7 +80,7 @@ func TestSlidingWindowsAreAllSetsOfNeighbours(t *testing.T) {
 				}
 			}
 		}
-		check(t, counted(New("app"), Sliding(millis(size)).Grace(time.Hour), all), want)
+		check(t, counted(NewBuilder("app"), Sliding(millis(size)).Grace(time.Hour), all), want)
 	})
 }
 
@@ -99,7 +99,7 @@ func TestSessionsEndWhereNothingFollows(t *testing.T) {
 			s.End = e.time
 			want[s], open[e.key] = n+1, s
 		}
-		check(t, counted(New("app"), Session(millis(gap)).Grace(time.Hour), all), want)
+		check(t, counted(NewBuilder("app"), Session(millis(gap)).Grace(time.Hour), all), want)
 	})
 }
 
@@ -109,10 +109,10 @@ func TestSuppressedWindowsAreToldOnce(t *testing.T) {
 		w := rapid.SampledFrom([]Windows{Tumbling(10 * time.Millisecond), Sliding(7 * time.Millisecond), Session(5 * time.Millisecond)}).Draw(t, "windows").
 			Grace(millis(rapid.Int64Range(0, 20).Draw(t, "grace")))
 		all := append(events(t, "events"), event{"end", 1000})
-		want := counted(New("app"), w, all)
-		b, out := New("app"), Topic[Windowed[string], int64]{Name: "final"}
+		want := counted(NewBuilder("app"), w, all)
+		b, out := NewBuilder("app"), Topic[Windowed[string], int64]{Name: "final"}
 		To(Updates(UntilWindowCloses(Count(In(GroupByKey(From(b, in)), w), "n"), "final")), out)
-		d := NewDriver(b)
+		d := onePartition(b)
 		for _, e := range all {
 			PipeRecord(d, in, Record[string, int64]{Key: e.key, Timestamp: e.time})
 		}

@@ -67,7 +67,7 @@ func TestApplicationsAreSeenAndBeginAnew(t *testing.T) {
 }
 
 func applicationInGo(t teller) {
-	b := streams.New("shop")
+	b := streams.NewBuilder("shop")
 	counts := streams.Count(streams.GroupBy(streams.From(b, streams.Topic[string, string]{Name: "t"}), func(_, v string) string { return v }), "n")
 	streams.To(streams.Updates(counts), streams.Topic[string, int64]{Name: "totals"})
 	t.says("topic create totals", 0)

@@ -66,7 +66,7 @@ func tallyCheck() check.Streams {
 
 // tally makes the application. Its timer rings after each delay, and it panics whenever panics says so.
 func tally(left, right string, epoch time.Time, delay time.Duration, panics func() bool) tallied {
-	b := streams.New("tally")
+	b := streams.NewBuilder("tally")
 	lefts, rights := streams.Repartition(events(b, left, epoch), "left"), events(b, right, epoch)
 
 	tell(streams.Process(lefts, "see", func(c *streams.Context, emit func(streams.Record[int64, check.Result])) func(streams.Record[int64, int64]) error {

@@ -20,7 +20,7 @@ import (
 
 func topology(t *testing.T, name, store string) *streams.Topology {
 	t.Helper()
-	b := streams.New(name)
+	b := streams.NewBuilder(name)
 	streams.TableFrom(b, streams.Topic[string, string]{Name: "in"}, store)
 	top, err := b.Build()
 	if err != nil {
@@ -333,7 +333,7 @@ func TestStoresOfAnotherEraGoWhateverTheirDirectoryIsCalled(t *testing.T) {
 // TestAnotherGraceLosesNoWindow: the retention decides in which segment a row is looked for.
 func TestAnotherGraceLosesNoWindow(t *testing.T) {
 	with := func(grace time.Duration) (*streams.Topology, state.Spec) {
-		b := streams.New("app")
+		b := streams.NewBuilder("app")
 		streams.Count(streams.In(streams.GroupByKey(streams.From(b, streams.Topic[string, string]{Name: "in"})), streams.Tumbling(time.Hour).Grace(grace)), "s")
 		top, err := b.Build()
 		if err != nil {

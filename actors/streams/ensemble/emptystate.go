@@ -53,19 +53,8 @@ func (c consumed) committed() (out []streams.Committed) {
 }
 
 // checkEmpty returns an error if a store must not start from its empty changelog. A missing topic has the zero ID.
-func (c consumed) checkEmpty(ctx *actors.Context, routes client.Routes, p *streams.Part, store string,
-	changelog protocol.TopicID,
-) error {
-	exists := func(id [16]byte) bool {
-		_, known := routes.TopicByID(id)
-		return known
-	}
-	offsets := c.committed()
-	err := p.CheckEmptyChangelog(store, changelog, changelog != protocol.TopicID{}, offsets)
-	if err != nil && p.StartsEmpty(store, offsets, exists, ctx.Logger().Warn) {
-		return nil
-	}
-	return err
+func (c consumed) checkEmpty(p *streams.Part, store string, changelog protocol.TopicID) error {
+	return p.CheckEmptyChangelog(store, changelog, changelog != protocol.TopicID{}, c.committed())
 }
 
 // creationCheck is the actor that decides whether missing internal topics may be created. A changelog may not if its
@@ -168,7 +157,7 @@ func (c *creationCheck) decide(ctx *actors.Context) {
 	}
 	result := &creationChecked{topics: c.topics}
 	c.eachStore(func(p *streams.Part, store string) {
-		err := c.consumed.checkEmpty(ctx, c.reader.Routes, p, store, protocol.TopicID{})
+		err := c.consumed.checkEmpty(p, store, protocol.TopicID{})
 		if err != nil && result.refused == "" {
 			result = &creationChecked{refused: p.Changelog(store), fault: refusal(err)}
 		}

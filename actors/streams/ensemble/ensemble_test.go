@@ -227,7 +227,7 @@ func TestCountsAreExactWhenALeaderIsKilled(t *testing.T) {
 func TestAPanicEndsItsTaskAlone(t *testing.T) {
 	h := newHouse(t, 1, map[string]int{"in": 2, "out": 1})
 	var mended atomic.Bool
-	b := streams.New("app")
+	b := streams.NewBuilder("app")
 	counts := streams.Updates(streams.Count(streams.GroupByKey(streams.From(b, streams.Topic[string, string]{Name: "in"})), "counts"))
 	streams.To(streams.Map(counts, func(key string, n int64) (string, string) {
 		if key == "bad" && !mended.Load() {
@@ -254,7 +254,7 @@ func TestAPanicEndsItsTaskAlone(t *testing.T) {
 // TestPoisonAndGlobalTables: what cannot be read goes to its topic, and the next record meets a row that came while the instance ran.
 func TestPoisonAndGlobalTables(t *testing.T) {
 	h := newHouse(t, 1, map[string]int{"in": 1, "names": 2, "out": 1, "dead": 1})
-	b := streams.New("app")
+	b := streams.NewBuilder("app")
 	names := streams.GlobalTableFrom(b, streams.Topic[string, string]{Name: "names"})
 	in := streams.From(b, streams.Topic[string, bool]{Name: "in"})
 	streams.To(streams.JoinGlobal(in, names, func(key string, _ bool) (string, bool) { return key, true }, func(_ bool, name string) string { return name }),
@@ -279,7 +279,7 @@ func TestAGroupHasOneTopology(t *testing.T) {
 	h.perform(1, WordCount(), ensemble.Config{})
 	h.write("lines", 0, "", "first")
 	next(h, h.watch("counts"))
-	other := streams.New("words")
+	other := streams.NewBuilder("words")
 	streams.From(other, streams.Topic[string, string]{Name: "lines"})
 	_, told := h.perform(0, other, ensemble.Config{})
 	if m := next(h, told).(*protocol.ConsumerEnded); !strings.Contains(m.Reason, "a different topology") {

@@ -35,10 +35,6 @@ func (m *member) checkLayout(ctx *actors.Context) bool {
 	switch {
 	case err == nil:
 		m.layout = layout
-		m.topology.LogWarnings(ctx.Logger().Warn)
-		for _, uneven := range m.topology.UnevenGroupings(layout) {
-			ctx.Logger().Warn(uneven.Error(), "application", m.topology.Name)
-		}
 	case slices.Contains(slices.Collect(maps.Values(counts)), 0) || joinsUnevenly(m.topology, counts):
 		m.trouble(ctx, err.Error())
 	default:

@@ -57,7 +57,7 @@ func (t *task) restore(ctx *actors.Context) error {
 	}
 	for _, l := range t.logs {
 		if l.End == 0 {
-			if err := t.consumed.checkEmpty(ctx, t.Routes, t.part, l.store.Name, l.Partition.Topic); err != nil {
+			if err := t.consumed.checkEmpty(t.part, l.store.Name, l.Partition.Topic); err != nil {
 				return fatal{err}
 			}
 		}

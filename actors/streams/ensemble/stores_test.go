@@ -128,27 +128,3 @@ func TestMissingStateEndsTheInstance(t *testing.T) {
 	h.perform(0, counter("rewound"), ensemble.Config{})
 	h.expect(h.watch("rewound-out"), "1")
 }
-
-func TestAnApplicationMadeWithNewMayAddAStoreButNotLoseOne(t *testing.T) {
-	t.Parallel()
-	counting := func() *streams.Builder {
-		b := streams.New("app") //nolint:staticcheck // its rules are under test
-		in := streams.From(b, texts("app-in"))
-		streams.Count(streams.GroupByKey(in), "n")
-		streams.To(in, texts("app-out"))
-		return b
-	}
-	h := newHouse(t, 1, topicsOf("app"))
-	out := h.watch("app-out")
-	for _, b := range []*streams.Builder{copier("app"), counting()} {
-		instance, _ := h.perform(0, b, ensemble.Config{})
-		h.write("app-in", 0, "k", "copied")
-		h.expect(out, "copied")
-		h.stop(instance)
-	}
-	h.logged("a store starts empty")
-	_, err := h.admin().DeleteTopic(h.ctx, "app-n-changelog")
-	must(err)
-	_, told := h.perform(0, counting(), ensemble.Config{})
-	h.ends(told, "StoreConfig.AllowEmpty")
-}

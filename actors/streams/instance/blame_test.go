@@ -38,7 +38,7 @@ func TestARefusedRecordDoesNotEndTheTasksThatShareItsBatch(t *testing.T) {
 				resp.Topics = []kmsg.ProduceResponseTopic{{Topic: to.Topic, TopicID: to.TopicID, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.InvalidRecord.Code}}}}
 				return resp, nil, true
 			})
-			b := streams.New("sharing")
+			b := streams.NewBuilder("sharing")
 			streams.To(streams.From(b, streams.Topic[string, string]{Name: "two"}), names)
 			config.AtLeastOnce, config.CommitInterval, config.TransactionTimeout = atLeastOnce, 10*time.Minute, 15*time.Minute
 			w := byHand(t, b, config)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -19,9 +18,7 @@ import (
 
 // checkState returns an error if the group has consumed input for which a changelog has no state. It runs before
 // missing changelogs are created, so that the next start is refused too.
-func checkState(ctx context.Context, adm *kadm.Client, t *streams.Topology, topics kadm.TopicDetails,
-	logger *slog.Logger,
-) error {
+func checkState(ctx context.Context, adm *kadm.Client, t *streams.Topology, topics kadm.TopicDetails) error {
 	if len(emptyChangelogs(ctx, adm, t, topics)) == 0 {
 		return nil
 	}
@@ -44,11 +41,6 @@ func checkState(ctx context.Context, adm *kadm.Client, t *streams.Topology, topi
 	}
 	empty, existing := emptyChangelogs(ctx, adm, t, topics), partitionCounts(topics)
 	committed := committedIn(ctx, adm, offsets, existing)
-	ids := map[[16]byte]bool{}
-	for _, topic := range topics {
-		ids[topic.ID] = true
-	}
-	exists := func(id [16]byte) bool { return ids[id] }
 	var errs []error
 	for _, p := range t.Parts {
 		for _, s := range p.Stores {
@@ -56,10 +48,7 @@ func checkState(ctx context.Context, adm *kadm.Client, t *streams.Topology, topi
 			if !slices.Contains(empty, log) {
 				continue
 			}
-			err := p.CheckEmptyChangelog(s.Name, topics[log].ID, existing[log] > 0, committed)
-			if err != nil && !p.StartsEmpty(s.Name, committed, exists, logger.Warn) {
-				errs = append(errs, err)
-			}
+			errs = append(errs, p.CheckEmptyChangelog(s.Name, topics[log].ID, existing[log] > 0, committed))
 		}
 	}
 	return errors.Join(errs...)

@@ -169,31 +169,3 @@ func TestInternalTopicsThatWouldLoseDataAreCorrected(t *testing.T) {
 		}
 	}
 }
-
-func TestAnApplicationMadeWithNewMayAddAStoreButNotLoseOne(t *testing.T) {
-	withStores := func(stores ...string) *streams.Builder {
-		b := streams.New("growing") //nolint:staticcheck // its rules are under test
-		in := streams.From(b, words)
-		for _, store := range stores {
-			streams.Count(streams.GroupByKey(in), store)
-		}
-		streams.To(in, names)
-		return b
-	}
-	_, config := fake(t)
-	var said []string
-	for _, stores := range [][]string{nil, {"first"}, {"first", "second"}, {"first", "renamed"}} {
-		i := start(t, withStores(stores...), config)
-		said = append(said, "word")
-		say(t, config.Brokers, "word")
-		copied(t, config, said...)
-		if err := i.Stop(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	adm := kadm.NewClient(client(t, config.Brokers))
-	if _, err := adm.DeleteTopics(t.Context(), "growing-first-changelog"); err != nil {
-		t.Fatal(err)
-	}
-	refusesToStart(t, withStores("first", "renamed"), config, "growing-first-changelog")
-}

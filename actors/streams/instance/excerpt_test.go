@@ -14,7 +14,7 @@ import (
 // TestAQuestionDoesNotTakeBackWhatTheLastOneFound, which may be more than a question can have.
 func TestAQuestionDoesNotTakeBackWhatTheLastOneFound(t *testing.T) {
 	t.Parallel()
-	b := streams.New("asking")
+	b := streams.NewBuilder("asking")
 	table := streams.UntilTimeLimit(streams.TableFrom(b, words, "rows"), "held", time.Hour)
 	topology, _ := b.Build()
 	there := &work{part: topology.Parts[0], backend: state.NewMemory()}

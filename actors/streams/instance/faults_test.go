@@ -49,7 +49,7 @@ func TestATopicThatWasJustMadeIsNotSaidToBeDeleted(t *testing.T) {
 	_, config := fake(t)
 	topology, _ := counting().Build()
 	adm := kadm.NewClient(client(t, config.Brokers))
-	s, _, err := prepare(t.Context(), adm, topology, -1, slog.Default())
+	s, _, err := prepare(t.Context(), adm, topology, -1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestATopicThatWasJustMadeIsNotSaidToBeDeleted(t *testing.T) {
 // TestATaskWaitsForAPartitionThatAFetchHasLeftOut: a row and a later record become visible together, and a fetch has room for one of them.
 func TestATaskWaitsForAPartitionThatAFetchHasLeftOut(t *testing.T) {
 	_, config := fake(t)
-	b := streams.New("joining")
+	b := streams.NewBuilder("joining")
 	streams.To(streams.LeftJoinTable(streams.From(b, words), streams.TableFrom(b, names, "names"), "j", func(_ string, name *string) int64 {
 		return map[bool]int64{true: 1}[name != nil]
 	}), counts)
@@ -136,7 +136,7 @@ func TestAnOffsetThatIsRefusedIsNotTakenForCommitted(t *testing.T) {
 		resp.Topics = []kmsg.OffsetCommitResponseTopic{{Topic: words.Name, Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}}}
 		return resp, nil, true
 	})
-	b := streams.New("latest")
+	b := streams.NewBuilder("latest")
 	streams.TableFrom(b, words, "latest")
 	config.AtLeastOnce = true
 	i, adm := start(t, b, config), kadm.NewClient(client(t, config.Brokers))
@@ -157,7 +157,7 @@ func TestAStoreThatIsNotWhatItsChangelogHasHoldsUpItsTaskAlone(t *testing.T) {
 	if err := old.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	b := streams.New("counting")
+	b := streams.NewBuilder("counting")
 	streams.Count(streams.In(streams.GroupBy(streams.From(b, words), func(_, v string) string { return v }), streams.Tumbling(time.Hour)), "n")
 	i := start(t, b, config)
 	are := func(trouble string, phases ...string) {

@@ -17,7 +17,7 @@ var names = streams.Topic[string, string]{Name: "names"}
 
 // naming counts words by the names that a global table has for them.
 func naming() (*streams.Builder, *streams.GlobalTable[string, string]) {
-	b := streams.New("naming")
+	b := streams.NewBuilder("naming")
 	table := streams.GlobalTableFrom(b, names)
 	named := streams.LeftJoinGlobal(streams.From(b, words), table, func(_, word string) (string, bool) { return word, true }, func(_ string, name *string) string {
 		if name == nil {

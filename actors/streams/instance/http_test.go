@@ -32,7 +32,7 @@ func TestTheTopologyIsServedInEachFormat(t *testing.T) {
 // TestStateAndMetricsShowWhatATaskHasAndWhyItWaits of one task that has three rows, and has failed at a record that is an hour old, with one more behind it.
 func TestStateAndMetricsShowWhatATaskHasAndWhyItWaits(t *testing.T) {
 	t.Parallel()
-	brokers, b := cluster(t, kfake.SeedTopics(1, "one")), streams.New("shown")
+	brokers, b := cluster(t, kfake.SeedTopics(1, "one")), streams.NewBuilder("shown")
 	checked := streams.MapValues(streams.From(b, streams.Topic[string, string]{Name: "one"}), func(v string) string { return v[:1] })
 	streams.ToTable(checked, "rows")
 	i, cl := start(t, b, Config{Brokers: brokers, Log: slog.New(slog.DiscardHandler)}), client(t, brokers, kgo.DefaultProduceTopic("one"))

@@ -87,16 +87,12 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 	if err != nil {
 		return nil, fmt.Errorf("starting %s: %w", topology.Name, err)
 	}
-	site, era, err := prepare(ctx, kadm.NewClient(cl), topology, c.ReplicationFactor, c.Log)
+	site, era, err := prepare(ctx, kadm.NewClient(cl), topology, c.ReplicationFactor)
 	if err == nil {
 		err = configureTopics(ctx, kadm.NewClient(cl), topology, c.Log)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("starting %s: %w", topology.Name, err)
-	}
-	topology.LogWarnings(c.Log.Warn)
-	for _, err := range topology.UnevenGroupings(*site.layout.Load()) {
-		c.Log.Warn("a key that is in several input topics has several rows", "application", topology.Name, "err", err)
 	}
 	var stores Stores
 	if c.Stores != nil {

@@ -27,7 +27,7 @@ var (
 )
 
 // counting counts words, which takes a repartition topic and a store.
-func counting() *streams.Builder { return countingIn(streams.New("counting")) }
+func counting() *streams.Builder { return countingIn(streams.NewBuilder("counting")) }
 
 func countingIn(b *streams.Builder) *streams.Builder {
 	each := streams.FlatMap(streams.From(b, words), func(_, line string, emit func(string, string)) {
@@ -151,7 +151,7 @@ func TestAPanicEndsItsTaskAlone(t *testing.T) {
 func TestUnreadableRecordsGoWhereTheyAreSent(t *testing.T) {
 	t.Parallel()
 	brokers, numbers := cluster(t), streams.Topic[string, int32]{Name: words.Name}
-	b := streams.New("numbers")
+	b := streams.NewBuilder("numbers")
 	streams.To(streams.Updates(streams.Count(streams.GroupByKey(streams.From(b, numbers)), "n")), counts)
 	start(t, b, Config{Brokers: brokers, Poison: streams.DeadLetter("dead")})
 	say(t, brokers, "four", "no number", "nothing")
@@ -177,7 +177,7 @@ func TestUnreadableRecordsGoWhereTheyAreSent(t *testing.T) {
 
 func TestAPanicOfPoisonEndsItsTaskAndNotTheProcess(t *testing.T) {
 	t.Parallel()
-	brokers, b, failures := cluster(t), streams.New("numbers"), make(chan error, 10)
+	brokers, b, failures := cluster(t), streams.NewBuilder("numbers"), make(chan error, 10)
 	streams.To(streams.From(b, streams.Topic[string, int64]{Name: words.Name}), counts)
 	poison := func(*streams.RecordError, *streams.Input) (*streams.Output, error) { panic("not that one") }
 	start(t, b, Config{Brokers: brokers, Poison: poison, OnFailure: func(err error) { failures <- err }})
@@ -188,7 +188,7 @@ func TestAPanicOfPoisonEndsItsTaskAndNotTheProcess(t *testing.T) {
 }
 
 func TestMissingTopicsAreNamed(t *testing.T) {
-	b := streams.New("app")
+	b := streams.NewBuilder("app")
 	streams.To(streams.From(b, streams.Topic[string, string]{Name: "nowhere"}), streams.Topic[string, string]{Name: "neither"})
 	if _, err := Start(t.Context(), b, Config{Brokers: cluster(t)}); err == nil || !strings.Contains(err.Error(), "[nowhere neither]") {
 		t.Errorf("it says %v", err)
@@ -197,7 +197,7 @@ func TestMissingTopicsAreNamed(t *testing.T) {
 
 func TestTablesCanBeAsked(t *testing.T) {
 	t.Parallel()
-	brokers, b := cluster(t), streams.New("latest")
+	brokers, b := cluster(t), streams.NewBuilder("latest")
 	latest := streams.TableFrom(b, words, "latest")
 	i := start(t, b, Config{Brokers: brokers, Workers: 2})
 	say(t, brokers, "a", "b", "c", "d", "e", "f")
@@ -272,7 +272,7 @@ func TestAResetBeginsAnew(t *testing.T) {
 
 func TestARecordThatIsRefusedEndsItsTask(t *testing.T) {
 	t.Parallel()
-	brokers, b, failures := cluster(t), streams.New("large"), make(chan error, 10)
+	brokers, b, failures := cluster(t), streams.NewBuilder("large"), make(chan error, 10)
 	large := streams.MapValues(streams.From(b, words), func(v string) string { return strings.Repeat(v, 3_000_000) })
 	streams.To(large, streams.Topic[string, string]{Name: "dead"})
 	i := start(t, b, Config{Brokers: brokers, OnFailure: func(err error) { failures <- err }})
@@ -287,7 +287,7 @@ func TestARecordThatIsRefusedEndsItsTask(t *testing.T) {
 
 func TestATaskThatFailedIsTriedAgain(t *testing.T) {
 	t.Parallel()
-	brokers, b, tries := cluster(t), streams.New("stubborn"), atomic.Int64{}
+	brokers, b, tries := cluster(t), streams.NewBuilder("stubborn"), atomic.Int64{}
 	ones := streams.MapValues(streams.From(b, words), func(string) int64 {
 		if tries.Add(1) < 3 {
 			panic("not yet")
@@ -319,7 +319,7 @@ func write(t *testing.T, cl *kgo.Client, records ...*kgo.Record) {
 
 func TestATableIsAskedWhereItsOwnTopicHasTheKey(t *testing.T) {
 	t.Parallel()
-	brokers, b := cluster(t, kfake.SeedTopics(1, "one")), streams.New("narrow")
+	brokers, b := cluster(t, kfake.SeedTopics(1, "one")), streams.NewBuilder("narrow")
 	table := streams.TableFrom(b, streams.Topic[string, string]{Name: "one"}, "rows")
 	streams.Merge(streams.Updates(table), streams.From(b, words)) // so that its part has three tasks
 	i, cl := start(t, b, Config{Brokers: brokers}), client(t, brokers, kgo.DefaultProduceTopic("one"))

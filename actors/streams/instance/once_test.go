@@ -12,7 +12,7 @@ import (
 func TestAStoreDoesNotSayThatAResultWasToldWhichIsNowhere(t *testing.T) {
 	_, config := fake(t)
 	config.AtLeastOnce, config.Client = true, impatient
-	b, told := streams.New("first"), streams.KeyValue[string, bool]("told")
+	b, told := streams.NewBuilder("first"), streams.KeyValue[string, bool]("told")
 	streams.To(streams.Process(streams.From(b, words), "p", func(c *streams.Context, emit func(streams.Record[string, int64])) func(streams.Record[string, string]) error {
 		return func(r streams.Record[string, string]) error {
 			if _, ok := told.In(c).Get(r.Value); !ok {

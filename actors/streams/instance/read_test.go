@@ -48,7 +48,7 @@ func TestAPartitionIsReadToItsEndThoughItsLastOffsetsHaveNoRecord(t *testing.T) 
 				}}}
 				return resp, nil, true
 			})
-			b := streams.New("emptied")
+			b := streams.NewBuilder("emptied")
 			rows, global := streams.TableFrom(b, words, "rows"), streams.GlobalTableFrom(b, names)
 			i := start(t, b, config)
 			eventually(t, func() (bool, any) {

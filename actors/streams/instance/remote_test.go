@@ -25,7 +25,7 @@ func (o others) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // askElsewhere is the error of Get for a key whose task the group says is at an endpoint.
 func askElsewhere(t *testing.T, endpoint string, answer others) error {
-	b := streams.New("asking")
+	b := streams.NewBuilder("asking")
 	table := streams.TableFrom(b, words, "rows")
 	topology, _ := b.Build()
 	i, s := &Instance{Topology: topology, site: &site{}, transport: answer, doors: []*door{{}}}, newSeat()

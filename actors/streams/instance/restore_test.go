@@ -67,7 +67,7 @@ func TestAStoreIsNotRestoredToAnEndOfThePast(t *testing.T) {
 // TestWhatATimerHasStoredIsNoted, though no offset of its task moves, and that of another task does in the same commit.
 func TestWhatATimerHasStoredIsNoted(t *testing.T) {
 	broker, config := fake(t)
-	b, rung, rings := streams.New("timed"), streams.KeyValue[string, bool]("rung"), atomic.Int64{}
+	b, rung, rings := streams.NewBuilder("timed"), streams.KeyValue[string, bool]("rung"), atomic.Int64{}
 	streams.Process(streams.From(b, names), "timer", func(c *streams.Context, _ func(streams.Record[string, string])) func(streams.Record[string, string]) error {
 		c.Every(time.Millisecond, streams.WallClock, func(time.Time) error {
 			rung.In(c).Set("it has", true)
@@ -159,7 +159,7 @@ func TestARestoreDoesNotWaitForWhatRetentionHasTaken(t *testing.T) {
 
 func TestAProcessorStartsOnceWithItsStoreRestored(t *testing.T) {
 	_, config := fake(t)
-	b, kept, saw := streams.New("starting"), streams.KeyValue[string, string]("kept"), make(chan string, 10)
+	b, kept, saw := streams.NewBuilder("starting"), streams.KeyValue[string, string]("kept"), make(chan string, 10)
 	streams.Process(streams.From(b, words), "look", func(c *streams.Context, _ func(streams.Record[string, string])) func(streams.Record[string, string]) error {
 		v, _ := kept.In(c).Get("k")
 		saw <- v

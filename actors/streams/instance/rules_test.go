@@ -17,7 +17,7 @@ import (
 )
 
 func TestInternalTopicsAreAsWideAsTheirInput(t *testing.T) {
-	b := streams.New("app")
+	b := streams.NewBuilder("app")
 	by := func(_, v string) string { return v }
 	wide := streams.SelectKey(streams.From(b, words), by)
 	table := streams.TableFrom(b, streams.Topic[string, string]{Name: "users"}, "users")
@@ -71,7 +71,7 @@ func TestWhatIsJoinedIsEquallyWide(t *testing.T) {
 			streams.JoinForeign(streams.TableFrom(b, words, "words"), users, "j", func(_, v string) (string, bool) { return v, true }, join)
 		}, layout{"app-j-subscriptions-repartition": 4, "app-j-answers-repartition": 6}},
 	} {
-		b := streams.New("app")
+		b := streams.NewBuilder("app")
 		c.build(b, streams.TableFrom(b, streams.Topic[string, string]{Name: "users"}, "users"))
 		topology, err := b.Build()
 		if err != nil {
@@ -175,7 +175,7 @@ func TestRecordsAreTakenByTimeAndWaitedFor(t *testing.T) {
 }
 
 func TestChangelogsKeepTheHistoryOfVersionedTables(t *testing.T) {
-	b := streams.New("app")
+	b := streams.NewBuilder("app")
 	streams.VersionedTableFrom(b, words, "rows", time.Hour)
 	topology, err := b.Build()
 	if err != nil {

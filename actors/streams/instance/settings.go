@@ -24,12 +24,12 @@ func configureTopics(ctx context.Context, adm *kadm.Client, t *streams.Topology,
 	for _, p := range t.Parts {
 		for _, topic := range p.Internal {
 			wanted := map[string]string{cleanupPolicy: "delete", timestampType: "CreateTime"}
-			if _, err := enforce(ctx, adm, topic, wanted, t.Strict(), log); err != nil {
+			if _, err := enforce(ctx, adm, topic, wanted, log); err != nil {
 				return err
 			}
 		}
 		for _, s := range p.Stores {
-			has, err := configureChangelog(ctx, adm, p, s.Name, t.Strict(), log)
+			has, err := configureChangelog(ctx, adm, p, s.Name, log)
 			if err != nil {
 				return err
 			}
@@ -43,7 +43,7 @@ func configureTopics(ctx context.Context, adm *kadm.Client, t *streams.Topology,
 }
 
 // configureChangelog applies StoreConfig.Changelog, checks that the topic is compacted, and returns its settings.
-func configureChangelog(ctx context.Context, adm *kadm.Client, p *streams.Part, store string, strict bool,
+func configureChangelog(ctx context.Context, adm *kadm.Client, p *streams.Part, store string,
 	log *slog.Logger,
 ) (map[string]string, error) {
 	topic, c, wanted := p.Changelog(store), p.StoreConfig(store), map[string]string{}
@@ -51,7 +51,7 @@ func configureChangelog(ctx context.Context, adm *kadm.Client, p *streams.Part, 
 		wanted[timestampType] = "CreateTime"
 	}
 	maps.Copy(wanted, c.Changelog)
-	has, err := enforce(ctx, adm, topic, wanted, strict || len(c.Changelog) > 0, log)
+	has, err := enforce(ctx, adm, topic, wanted, log)
 	switch policy := has[cleanupPolicy]; {
 	case err != nil || policy == "" || strings.Contains(policy, "compact") || c.Changelog[cleanupPolicy] != "":
 	case c.SourceAsChangelog && !c.AllowEmpty:
@@ -65,9 +65,8 @@ func configureChangelog(ctx context.Context, adm *kadm.Client, p *streams.Part, 
 	return has, err
 }
 
-// enforce sets the wanted settings that a topic reports with other values, and returns its settings. Unless
-// strict, a timestamp type that cannot be changed is only a warning: not every application uses event time.
-func enforce(ctx context.Context, adm *kadm.Client, topic string, wanted map[string]string, strict bool,
+// enforce sets the wanted settings that a topic reports with other values, and returns its settings.
+func enforce(ctx context.Context, adm *kadm.Client, topic string, wanted map[string]string,
 	log *slog.Logger,
 ) (map[string]string, error) {
 	has, err := settingsOf(ctx, adm, topic)
@@ -93,11 +92,6 @@ func enforce(ctx context.Context, adm *kadm.Client, topic string, wanted map[str
 		if r.Err != nil {
 			err = fmt.Errorf("%w: %s", r.Err, r.ErrMessage)
 		}
-	}
-	if err != nil && !strict && len(changes) == 1 && changes[0].Name == timestampType {
-		log.Warn("an internal topic replaces event times, which changes windows and joins: set "+
-			"message.timestamp.type=CreateTime", "topic", topic, "err", err)
-		return has, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("topic %s needs the settings %v, and setting them failed: %w", topic, wanted, err)

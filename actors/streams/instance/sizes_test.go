@@ -47,7 +47,7 @@ func TestRecordsThatFitTheirTopicOneByOneAreWritten(t *testing.T) {
 			if _, err := kadm.NewClient(client(t, config.Brokers)).CreateTopic(t.Context(), 1, 1, configs(map[string]string{"max.message.bytes": "2000"}), small); err != nil {
 				t.Fatal(err)
 			}
-			b, rows, to := streams.New("small"), streams.KeyValue[string, string]("rows"), names
+			b, rows, to := streams.NewBuilder("small"), streams.KeyValue[string, string]("rows"), names
 			if small == "results" {
 				to.Name = small
 			}
@@ -68,7 +68,7 @@ func TestRecordsThatFitTheirTopicOneByOneAreWritten(t *testing.T) {
 
 func TestAResultMayBeAsLargeAsKafkasProducerTakesIt(t *testing.T) {
 	_, config := fake(t)
-	b := streams.New("large")
+	b := streams.NewBuilder("large")
 	streams.To(streams.MapValues(streams.From(b, words), func(string) string { return noise(1<<20 - 200) }), names)
 	committedOnce(t, b, config)
 }

@@ -26,7 +26,7 @@ func TestATimestampIsReadAsItIsOrNotAtAll(t *testing.T) {
 
 func TestAResultIsNotWrittenWithAnotherTimestampThanItHas(t *testing.T) {
 	_, config := fake(t)
-	b := streams.New("nanoseconds")
+	b := streams.NewBuilder("nanoseconds")
 	streams.To(streams.Process(streams.From(b, words), "stamp", func(_ *streams.Context, emit func(streams.Record[string, string])) func(streams.Record[string, string]) error {
 		return func(r streams.Record[string, string]) error { r.Timestamp = time.Now().UnixNano(); emit(r); return nil }
 	}), names)

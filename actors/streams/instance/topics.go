@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
@@ -86,7 +85,7 @@ func configs(settings map[string]string) map[string]*string {
 }
 
 // prepare makes the internal topics that are missing, and returns what there is then, and the era: another one if internal topics were made anew.
-func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replicas int16, log *slog.Logger,
+func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replicas int16,
 ) (s *site, era string, err error) {
 	topics, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
@@ -95,7 +94,7 @@ func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replica
 	existing := partitionCounts(topics)
 	l, err := arrange(t, existing)
 	if err == nil {
-		err = checkState(ctx, adm, t, topics, log)
+		err = checkState(ctx, adm, t, topics)
 	}
 	if err != nil {
 		return nil, "", err
@@ -117,7 +116,7 @@ func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replica
 				case <-ctx.Done():
 					return nil, "", ctx.Err()
 				case <-time.After(restMin):
-					return prepare(ctx, adm, t, replicas, log)
+					return prepare(ctx, adm, t, replicas)
 				}
 			}
 			if err != nil {

@@ -58,7 +58,7 @@ func TestResultsWaitForTheirTopicToBeThereAgain(t *testing.T) {
 func TestADeadLetterWaitsForItsTopic(t *testing.T) {
 	_, config := fake(t)
 	config.Client, config.Poison = impatient, streams.DeadLetter("dead")
-	b := streams.New("numbers")
+	b := streams.NewBuilder("numbers")
 	streams.To(streams.Updates(streams.Count(streams.GroupByKey(streams.From(b, streams.Topic[string, int32]{Name: words.Name})), "n")), counts)
 	say(t, config.Brokers, "no number", "four")
 	says(t, start(t, b, config), "writing to topic dead: ")
@@ -83,7 +83,7 @@ func TestARowOfAnotherTypeEndsItsTask(t *testing.T) {
 		}
 	}
 	run(counting(), func() { say(t, config.Brokers, "a"); until(t, config.Brokers, map[string]int64{"a": 1}) })
-	changed := streams.New("counting")
+	changed := streams.NewBuilder("counting")
 	streams.Aggregate(streams.GroupBy(streams.From(changed, words), func(_, v string) string { return v }), "n", func(n int32, _ string) int32 { return n + 1 })
 	run(changed, func() {
 		say(t, config.Brokers, "a")

@@ -24,7 +24,7 @@ func byHand(t *testing.T, b *streams.Builder, c Config) *worker {
 	}
 	i := &Instance{Topology: topology}
 	i.shelf, _ = newShelf(topology, nil)
-	i.site, _, err = prepare(t.Context(), kadm.NewClient(client(t, c.Brokers)), topology, -1, c.Log)
+	i.site, _, err = prepare(t.Context(), kadm.NewClient(client(t, c.Brokers)), topology, -1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func byHand(t *testing.T, b *streams.Builder, c Config) *worker {
 }
 
 func copying() *streams.Builder {
-	b := streams.New("copying")
+	b := streams.NewBuilder("copying")
 	streams.To(streams.From(b, words), names)
 	return b
 }
@@ -118,7 +118,7 @@ func TestARepartitionTopicIsReadFromItsStart(t *testing.T) {
 
 func TestAPanicWhenAProcessorStartsAgainDoesNotEndTheProcess(t *testing.T) {
 	_, config := fake(t)
-	b, starts := streams.New("again"), atomic.Int64{}
+	b, starts := streams.NewBuilder("again"), atomic.Int64{}
 	streams.To(streams.Process(streams.From(b, words), "p", func(_ *streams.Context, emit func(streams.Record[string, int64])) func(streams.Record[string, string]) error {
 		n := starts.Add(1)
 		if n == 2 {

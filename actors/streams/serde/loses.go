@@ -38,10 +38,7 @@ func avroLoses[T any](schema *avro.Schema) func() error {
 		if err := avroEncoding.Check(reflect.PointerTo(t)); err != nil { // values are encoded by their address
 			return err
 		}
-		if err := (avroCoverage{}).check(t, schema.Root(), t.String()); err != nil {
-			return lossy.Omission{Err: err}
-		}
-		return nil
+		return avroCoverage{}.check(t, schema.Root(), t.String())
 	}
 }
 

@@ -71,9 +71,9 @@ func TestMessagePack(t *testing.T) {
 // A message whose fields all have their defaults has no bytes, which must not be taken for the null that deletes.
 func TestAnEmptyMessageIsAValue(t *testing.T) {
 	in := streams.Topic[string, *wrapperspb.Int64Value]{Name: "in", Value: Protobuf[wrapperspb.Int64Value]()}
-	b := streams.New("app")
+	b := streams.NewBuilder("app")
 	table := streams.TableFrom(b, in, "rows")
-	d := streams.NewDriver(b)
+	d := streams.NewDriverWith(b, streams.DriverConfig{Partitions: 1})
 	streams.Pipe(d, in, "k", wrapperspb.Int64(0))
 	if v, ok := streams.Get(d, table, "k"); !ok || v.GetValue() != 0 {
 		t.Errorf("the table has %v, %v", v, ok)

@@ -216,7 +216,7 @@ func TestATaskMovesWhenItsWarmUpHasCaughtUp(t *testing.T) {
 	byEitherProtocol(t, func(s *shop) {
 		s.config.AcceptableLag = 5
 		b := func() *streams.Builder { // of one part, so that each task has stores
-			b := streams.New("counting")
+			b := streams.NewBuilder("counting")
 			streams.To(streams.Updates(streams.Count(streams.GroupByKey(streams.From(b, words)), "n")), counts)
 			return b
 		}
@@ -283,7 +283,7 @@ func TestAMemberThatTheGroupHasGivenUpCannotCommit(t *testing.T) {
 
 // lengths tells how long lines are. Its timer tells 1 if it has stood still.
 func lengths(stand func(at string) bool) *streams.Builder {
-	b := streams.New("lengths")
+	b := streams.NewBuilder("lengths")
 	streams.To(streams.Process(streams.From(b, words), "lengths", func(c *streams.Context, emit func(streams.Record[string, int64])) func(streams.Record[string, string]) error {
 		c.Every(time.Millisecond, streams.WallClock, func(now time.Time) error {
 			if stand("timer") {

@@ -20,7 +20,7 @@ type asked struct {
 }
 
 func (s *shop) asked() asked {
-	b, a := streams.New("asked"), asked{server: httptest.NewUnstartedServer(nil)}
+	b, a := streams.NewBuilder("asked"), asked{server: httptest.NewUnstartedServer(nil)}
 	lines := streams.From(b, words)
 	a.both = streams.JoinTables(streams.ToTable(lines, "last"), streams.Count(streams.GroupByKey(lines), "n"), func(last string, n int64) string { return fmt.Sprint(last, n) })
 	a.hourly = streams.Count(streams.In(streams.GroupByKey(lines), streams.Tumbling(time.Hour)), "hourly")

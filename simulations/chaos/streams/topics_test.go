@@ -100,7 +100,7 @@ func TestOffsetsOfADeletedTopicDoNotCountForTheNextOne(t *testing.T) {
 
 func TestATopicGrowsWhileItRuns(t *testing.T) {
 	byEitherProtocol(t, func(s *shop) {
-		b := streams.New("copying")
+		b := streams.NewBuilder("copying")
 		streams.To(streams.From(b, words), streams.Topic[string, string]{Name: counts.Name})
 		stateless, stateful := s.start(b, watchful), s.start(counting(), watchful)
 		s.has(stateless, running, running)
@@ -120,7 +120,7 @@ func TestVersionsAndForeignKeysOutlastTheirInstance(t *testing.T) {
 			s.CreateTopic(name, partitions)
 		}
 		both := func(a, b string) string { return a + " " + b }
-		b := streams.New("shop")
+		b := streams.NewBuilder("shop")
 		priced := streams.JoinTable(streams.From(b, topic("sales")), streams.VersionedTableFrom(b, topic("prices"), "prices", time.Hour), "priced", both)
 		streams.To(streams.SelectKey(priced, func(_, v string) string { return v[:1] }), topic("priced"))
 		named := streams.JoinForeign(streams.TableFrom(b, topic("orders"), "orders"), streams.TableFrom(b, topic("users"), "users"), "named",

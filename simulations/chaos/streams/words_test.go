@@ -20,7 +20,7 @@ var (
 
 // counting counts words, which takes a repartition topic and a store.
 func counting() *streams.Builder {
-	b := streams.New("counting")
+	b := streams.NewBuilder("counting")
 	each := streams.FlatMap(streams.From(b, words), func(_, line string, emit func(string, string)) {
 		for _, w := range strings.Fields(line) {
 			emit(w, w)

@@ -44,7 +44,7 @@ func runStream(broker, door string) error {
 		}
 	)
 	const row = `{"schema": {"type": "struct", "fields": [{"field": "id", "type": "int64"}, {"field": "n", "type": "int64"}, {"field": "total", "type": "int64"}]}, "payload": {"id": %d, "n": %d, "total": %d}}`
-	b := streams.New("totals")
+	b := streams.NewBuilder("totals")
 	events := streams.From(b, streams.Topic[string, event]{Name: "bank.public.moves"})
 	perAccount := streams.GroupBy(events, func(_ string, e event) int64 { return e.Payload.After.Account })
 	totals := streams.Aggregate(perAccount, "totals", func(t total, e event) total { return total{e.Payload.After, t.N + 1, t.Sum + e.Payload.After.Amount} })

@@ -197,9 +197,9 @@ func operateVersions(b *streams.Builder, kind string, history time.Duration) *st
 
 // answer is what the driver makes of the records of a case, a line for each.
 func answer(operator string, records []string) (out []string) {
-	b := streams.New("reference")
+	b := streams.NewBuilder("reference")
 	streams.To(operate(b, strings.Fields(operator)), result)
-	d := streams.NewDriver(b)
+	d := streams.NewDriverWith(b, streams.DriverConfig{Partitions: 1})
 	for _, line := range records {
 		f := strings.Fields(line)
 		at, _ := strconv.ParseInt(f[3], 10, 64)

@@ -19,7 +19,7 @@ import (
 
 // counter is what testdata/Counter.java does.
 func counter() *streams.Builder {
-	b, out := streams.New("counter"), streams.Topic[string, int64]{Name: "out"}
+	b, out := streams.NewBuilder("counter"), streams.Topic[string, int64]{Name: "out"}
 	g := streams.GroupByKey(streams.From(b, streams.Topic[string, string]{Name: "in"}))
 	named := func(t *streams.Table[streams.Windowed[string], int64], suffix string) {
 		streams.To(streams.Process(streams.Updates(t), "name", func(_ *streams.Context, emit func(streams.Record[string, int64])) func(streams.Record[streams.Windowed[string], int64]) error {

@@ -26,22 +26,10 @@ var JSON = Encoding{Tag: "json", Custom: [][2]reflect.Type{
 	{reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()},
 }}
 
-// Omission is the error for a field that a correct program can do without, for example one that it derives from others.
-type Omission struct{ Err error }
-
-func (o Omission) Error() string { return o.Err.Error() }
-
-// Check returns an error that names a part of t that does not survive a round trip. It is an Omission if all are.
+// Check returns an error that names a part of t that does not survive a round trip.
 func (e Encoding) Check(t reflect.Type) error {
-	certain := walker{Encoding: e, seen: map[visit]bool{}, allowsOmissions: true}
-	if err := certain.check(visit{t, false}, t.String()); err != nil {
-		return err
-	}
-	all := walker{Encoding: e, seen: map[visit]bool{}}
-	if err := all.check(visit{t, false}, t.String()); err != nil {
-		return Omission{err}
-	}
-	return nil
+	w := walker{Encoding: e, seen: map[visit]bool{}}
+	return w.check(visit{t, false}, t.String())
 }
 
 // Empty reports whether t is a struct that has data, none of which is written.
@@ -75,8 +63,7 @@ type visit struct {
 
 type walker struct {
 	Encoding
-	seen            map[visit]bool
-	allowsOmissions bool
+	seen map[visit]bool
 }
 
 func (w walker) check(v visit, path string) error {
@@ -85,9 +72,6 @@ func (w walker) check(v visit, path string) error {
 	}
 	w.seen[v] = true
 	t := v.t
-	if t.Kind() == reflect.Struct && w.allUnexported(t) {
-		w.allowsOmissions = false // no field remains to derive the others from
-	}
 	if encode, decode := w.methods(t); encode != nil {
 		return w.checkMethods(v, path, encode, decode)
 	}
@@ -104,7 +88,7 @@ func (w walker) check(v visit, path string) error {
 		return fmt.Errorf("%s has type %s, which cannot be serialized", path, t)
 	case reflect.Interface:
 		// A nil interface survives, and reading any other value fails the task.
-		if (t.NumMethod() > 0 || w.Untyped) && !w.allowsOmissions {
+		if t.NumMethod() > 0 || w.Untyped {
 			return fmt.Errorf("%s has the interface type %s, so it is not read back with the type it had", path, t)
 		}
 	}
@@ -162,7 +146,6 @@ func (w walker) checkFields(v visit, path string, names map[string]string) error
 		case w.ignored(f):
 		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct:
 			err = w.checkFields(visit{f.Type, v.addressable}, at, names)
-		case !f.IsExported() && w.allowsOmissions:
 		case !f.IsExported():
 			err = fmt.Errorf("field %s is unexported and is not written: export it, or tag it `%s:\"-\"`", at, w.Tag)
 		case name != "" && names[name] != "":
