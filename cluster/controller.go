@@ -76,10 +76,6 @@ type Config struct {
 	// Former and Empty are those of protocol.Registration.
 	Former []uint64
 	Empty  bool
-	// KeepUnassigned has no effect.
-	//
-	// Deprecated: A log that is assigned to other nodes is always kept until they are known to have its records.
-	KeepUnassigned bool
 	// Reports returns the latest gossiped load of each broker, this one included. It is called on any thread and does
 	// not block. Nil: no load is known.
 	Reports func() map[protocol.NodeID]placement.Report

@@ -14,13 +14,8 @@ const (
 	takesMax = 10_000
 )
 
-// NewProducerIDs is the actor that gives the producer ids of a node: from a block that belongs to the node, the next of which it
-// fetches from the controller when the first is empty. Requests wait in order meanwhile. Source: RPCProducerIdManager.
-func NewProducerIDs(node protocol.NodeID, controller func() actors.PID) actors.Spec {
-	return NewImages().ProducerIDs(node, controller)
-}
-
-// ProducerIDs is NewProducerIDs for a node that honours the ProducerIDFloor of these images.
+// ProducerIDs is the actor that allocates a node's producer IDs, above the ProducerIDFloor of these images. When its
+// block is used up it fetches the next from the controller, and requests wait in order. Source: RPCProducerIdManager.
 func (i *Images) ProducerIDs(node protocol.NodeID, controller func() actors.PID) actors.Spec {
 	return actors.Spec{Name: "producer-ids", New: func() actors.Actor {
 		return &producerIDs{node: node, controller: controller, images: i}

@@ -84,11 +84,6 @@ func (d *Directory) Lags(ctx context.Context, table *partition.Table, now time.T
 	return out, leftOut + len(all) - len(out)
 }
 
-// EachLag is like Lags, but visits every committed offset and does not set Age, so it reads no log.
-func (d *Directory) EachLag(ctx context.Context, table *partition.Table, visit func(Lag)) {
-	d.newSurvey(table, func(b behind) { visit(b.Lag) }).runAll(ctx)
-}
-
 // behind is a Lag whose Age is not known yet.
 type behind struct {
 	Lag

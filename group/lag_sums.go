@@ -16,7 +16,7 @@ type TopicLag struct {
 	Members bool
 }
 
-// TopicLags is like EachLag, with a row for each group and topic.
+// TopicLags is like Lags, with a row for each group and topic. It covers every committed offset, and reads no log.
 func (d *Directory) TopicLags(ctx context.Context, table *partition.Table) (out []TopicLag) {
 	index := map[[2]string]int{}
 	add := func(b behind) *TopicLag {

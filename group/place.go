@@ -42,7 +42,7 @@ type Config struct {
 	Images       *cluster.Images
 	Directory    *Directory
 	Controller   func() actors.PID
-	ProducerIDs  actors.PID    // see cluster.NewProducerIDs
+	ProducerIDs  actors.PID    // see cluster.Images.ProducerIDs
 	Reader       actors.PID    // see partition.NewReader
 	Metrics      *Metrics      // may be nil
 	Incidents    incident.Sink // takes why groups share their partitions anew; may be nil

@@ -466,9 +466,8 @@ func (h *Host) hostPartitions(ctx *actors.Context, m *protocol.HostPartitions) {
 	if m.MetadataOffset >= h.offset && h.leaving == nil {
 		h.offset = m.MetadataOffset
 		view.OfTable(h.config.Table).MetadataOffset.Store(h.offset)
-		replicas := m.Hosted(h.config.Node)
-		for i := range replicas {
-			h.lead(ctx, &replicas[i], r)
+		for i := range m.Host {
+			h.lead(ctx, &m.Host[i], r)
 		}
 		for _, tp := range m.Drop {
 			h.prune.topicDeleted(tp.Topic)

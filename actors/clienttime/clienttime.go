@@ -19,7 +19,3 @@ func Check(millis int64) error {
 	}
 	return nil
 }
-
-// Overflowed reports whether the client altered the timestamp of a fetched record. It cannot tell for one within 292
-// years of a multiple of 2^58 ms, which overflows to a whole millisecond.
-func Overflowed(fetched time.Time) bool { return fetched.Nanosecond()%int(time.Millisecond) != 0 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestOverflowIsRefusedAndDetected(t *testing.T) {
+func TestOverflowIsRefused(t *testing.T) {
 	samples := []int64{-1, 0, MaxMillis, MaxMillis + 1, -MaxMillis, -MaxMillis - 1, 253402300799000, 1<<57 - 1}
 	for random := rand.New(rand.NewPCG(1, 2)); len(samples) < 10_000; {
 		samples = append(samples, int64(random.Uint64())>>(6+random.IntN(30)))
@@ -15,9 +15,6 @@ func TestOverflowIsRefusedAndDetected(t *testing.T) {
 		fetched := time.Unix(0, millis*1e6)
 		if err := Check(millis); (err == nil) != (fetched.UnixMilli() == millis) {
 			t.Fatalf("Check(%d) = %v", millis, err)
-		}
-		if got := Overflowed(fetched); got != (fetched.UnixMilli() != millis) {
-			t.Fatalf("Overflowed is %t for %d", got, millis)
 		}
 	}
 }

@@ -17,11 +17,6 @@ type HostPartitions struct {
 	Discontinuous bool
 
 	actors.Unrefused `wire:"-"` // by a mailbox that the partitions of a large node have filled; the controller bounds those under way
-
-	// Lead lists partitions that the receiving node leads, in addition to Host. It is not sent to other nodes.
-	//
-	// Deprecated: Use Host, with Leader set.
-	Lead []LeadPartition `wire:"-"`
 }
 
 // HostedPartition makes the local replica leader or follower, or gives an existing one a new configuration, ISR or epoch.

@@ -217,9 +217,6 @@ func (m *Image) Feature(name string) int16 {
 	return level
 }
 
-// EachFeature calls f for every finalised feature in order of name until it returns false.
-func (m *Image) EachFeature(f func(name string, level int16) bool) { treesOf(m).features.Scan(f) }
-
 // Node is one registration of a broker.
 type Node struct {
 	ID                   protocol.NodeID

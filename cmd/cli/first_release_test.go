@@ -8,18 +8,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
-func TestConfigDocsReportEnforced(t *testing.T) {
-	var docs []map[string]any
-	if errs, code := runJSON(t, testkit.Address(t), "config docs", &docs); code != 0 || len(docs) == 0 {
-		t.Fatalf("exit %d: %s", code, errs)
-	}
-	for _, d := range docs {
-		if d["enforced"] != (d["effect"] == "enforced") {
-			t.Errorf("%v", d)
-		}
-	}
-}
-
 func TestDataWithoutALevelWaitsForTheUpgrade(t *testing.T) {
 	t.Parallel()
 	addr := testkit.Address(t)

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -31,8 +30,8 @@ func (l *Log) LastEpoch() int32 { return l.epochs.Last() }
 func (l *Log) EpochEnd(epoch int32) (int32, int64) { return l.epochs.End(epoch, l.end) }
 
 // AssignEpoch notes that epoch begins at startOffset. Append does it by itself for epochs in batches; a new leader calls it before
-// its first append. It becomes durable with the first batch that has it, which recovery reads until a FlushTask has written the checkpoint; SyncEpochs
-// does so at once. An epoch in which nothing was ever appended may be forgotten by a crash: it says nothing about any record.
+// its first append. It becomes durable with the first batch that has it, which recovery reads until a FlushTask has written the checkpoint.
+// An epoch in which nothing was ever appended may be forgotten by a crash: it says nothing about any record.
 func (l *Log) AssignEpoch(epoch int32, startOffset int64) { l.assignEpoch(epoch, startOffset) }
 
 func (l *Log) assignEpoch(epoch int32, startOffset int64) {
@@ -52,18 +51,6 @@ func (l *Log) setEpochs(e format.Epochs) {
 	l.epochs = e
 	l.epochsVersion++
 	l.view = nil
-}
-
-// SyncEpochs writes the epoch checkpoint if it changed and makes it durable. Blocks.
-func (l *Log) SyncEpochs() error {
-	if l.failure != nil {
-		return l.failure
-	}
-	_, err := l.writeEpochs(l.epochs, l.epochsVersion)
-	if err != nil && !errors.Is(err, ErrRefused) {
-		return l.goOffline(err)
-	}
-	return err
 }
 
 // epochsPending reports that the file does not have the epochs of the records in the log.

@@ -29,16 +29,9 @@ func TestEpochsSurviveRestarts(t *testing.T) {
 	if epoch, end := x.l.EpochEnd(5); epoch != 4 || end != want[3].StartOffset {
 		t.Fatalf("epoch 5 ends as %d, %d", epoch, end)
 	}
-	if err := x.l.SyncEpochs(); err != nil {
-		t.Fatal(err)
-	}
+	x.flush()
 	if e, err := format.ParseEpochs(x.fs.powerLoss(keepNone, 64).node(testDir + "/" + epochsName).data); err != nil || !slices.Equal(e.All(), want) {
 		t.Fatalf("%v, %v", e, err)
-	}
-	x.l.AssignEpoch(99, x.l.EndOffset())
-	x.fs.fail = func(string, string) (int, error) { return 0, errors.New("broken") }
-	if err := x.l.SyncEpochs(); !errors.Is(err, ErrOffline) {
-		t.Fatalf("%v", err)
 	}
 }
 

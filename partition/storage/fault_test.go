@@ -50,7 +50,7 @@ func checkOffline(t *testing.T, w *crashWorld, op string) {
 	}
 	for name, err := range map[string]error{
 		"truncate": w.l.TruncateTo(0), "restart": w.l.Restart(0, nil), "advance": w.l.AdvanceStart(end), "roll": w.l.Roll(),
-		"epochs": w.l.SyncEpochs(), "aborted": w.l.AppendAborted(format.AbortedTxn{}), "err": w.l.Err(), "close": w.l.Close(true),
+		"aborted": w.l.AppendAborted(format.AbortedTxn{}), "err": w.l.Err(), "close": w.l.Close(true),
 	} {
 		if !errors.Is(err, ErrOffline) {
 			t.Fatalf("%s after %q failed: %v", name, op, err)

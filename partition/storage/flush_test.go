@@ -192,11 +192,11 @@ func TestTruncateTo(t *testing.T) {
 			if keep > 0 {
 				to = x.model[keep-1].NextOffset()
 			}
-			count := x.l.TruncationCount()
+			count := x.l.truncations.Load()
 			if err := x.l.TruncateTo(to); err != nil {
 				t.Fatal(err)
 			}
-			if keep < 12 && x.l.TruncationCount() == count {
+			if keep < 12 && x.l.truncations.Load() == count {
 				t.Fatal("the truncation is not counted")
 			}
 			if x.l.EndOffset() != to || x.l.FlushedOffset() > to || x.l.Position().Offset > to {

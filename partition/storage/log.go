@@ -240,9 +240,6 @@ func (l *Log) Segments() int { return l.segments() }
 // Dir is the directory of the log.
 func (sh *shared) Dir() string { return sh.dir }
 
-// TruncationCount rises whenever the log was truncated: positions and views from before are void.
-func (l *Log) TruncationCount() uint64 { return l.truncations.Load() }
-
 // Err is ErrOffline with the first failure, or nil while the log is online.
 func (l *Log) Err() error { return l.failure }
 

@@ -11,7 +11,7 @@ import (
 // flush finds the blocks allocated. What was not used when a segment is complete is given back.
 //
 // What one log has reserved, others lack: on a full disk they would be refused beside megabytes that nobody uses. So nothing is reserved
-// while little is free, and Unreserve gives back what is not being used.
+// while little is free, and Tail.Rest gives back what is not being used.
 const (
 	// reserveFree is how much of the file system must be free, in bytes, to reserve: as much as 256 logs may hold at once.
 	reserveFree = 256 * reserveMax
@@ -65,24 +65,6 @@ func (sh *shared) reserveAhead(x *file, f env.File, g growth) {
 func (sh *shared) short() bool {
 	free, _, err := sh.files.fs.Space()
 	return err != nil || free < reserveFree
-}
-
-// Unreserve gives back what was reserved ahead, if the file system is short or nothing was appended since it was called last. The actor
-// calls it now and then: a log that is written to keeps what it has, one that fell idle does not. The error is ErrOffline.
-// A log with a tail leaves this to Tail.Rest.
-func (l *Log) Unreserve() error {
-	s := l.active
-	if l.failure != nil || s == nil || !s.file.overReserved(s.size) || l.ahead > 0 || l.tail != nil {
-		return l.failure
-	}
-	idle := s.looked == s.size
-	if s.looked = s.size; !idle && !l.short() {
-		return nil
-	}
-	if err := s.file.giveBack(s.size); err != nil && !Passing(err) {
-		return l.goOffline(err)
-	}
-	return nil
 }
 
 // overReserved reports whether a file of size bytes holds blocks that are worth giving back when it is complete or idle.

@@ -57,44 +57,7 @@ func newBlocks(t *testing.T, ahead int64) (*fixture, *blocks) {
 	return &fixture{t: t, fs: b.memFS, l: l, ts: 1_600_000_000_000}, b
 }
 
-func (x *fixture) unreserve() {
-	x.t.Helper()
-	if err := x.l.Unreserve(); err != nil {
-		x.t.Fatal(err)
-	}
-}
-
-// A log keeps what it reserved while it is written to, and gives it back when it is not.
-func TestAnIdleLogHoldsNoBlocks(t *testing.T) {
-	x, b := newBlocks(t, 0)
-	x.mustAppend(200 << 10) // a small segment reserves nothing
-	for range 3 {
-		x.mustAppend(20 << 10)
-		if len(b.reserved) != 1 {
-			t.Fatalf("reserved %v", b.reserved)
-		}
-		x.unreserve()
-		if len(b.reserved) != 1 {
-			t.Fatal("a log that is written to gave its blocks back")
-		}
-	}
-	x.unreserve()
-	if len(b.reserved) != 0 {
-		t.Errorf("an idle log holds %v", b.reserved)
-	}
-	before := b.takeTrace()
-	x.unreserve()
-	if got := b.takeTrace(); got != "" {
-		t.Errorf("given back twice: %s after %s", got, before)
-	}
-	x.mustAppend(20 << 10)
-	if len(b.reserved) != 1 {
-		t.Error("nothing was reserved when it was written to again")
-	}
-	x.check()
-}
-
-// While little is free no log reserves, and what one holds goes back although it is written to.
+// While little is free no log reserves.
 func TestAShortFileSystemIsLeftItsBlocks(t *testing.T) {
 	x, b := newBlocks(t, 0)
 	b.free = reserveFree - 1
@@ -109,19 +72,10 @@ func TestAShortFileSystemIsLeftItsBlocks(t *testing.T) {
 	if len(b.reserved) != 1 {
 		t.Fatal("nothing was reserved when there was space again")
 	}
-	b.free = reserveFree - 1
-	x.unreserve()
-	if len(b.reserved) != 0 {
-		t.Errorf("a short file system lacks %v", b.reserved)
-	}
-	x.mustAppend(200 << 10)
-	if len(b.reserved) != 0 {
-		t.Errorf("reserved %v", b.reserved)
-	}
 	x.check()
 }
 
-// A log that must go on has blocks ahead from its first batch, whatever is free, and keeps them.
+// A log that must go on has blocks ahead from its first batch, whatever is free.
 func TestALogThatMustGoOnHasBlocks(t *testing.T) {
 	const ahead = 1 << 20
 	x, b := newBlocks(t, ahead)
@@ -130,12 +84,6 @@ func TestALogThatMustGoOnHasBlocks(t *testing.T) {
 	name := x.l.active.path(logSuffix)
 	if got := b.reserved[name]; got < ahead {
 		t.Fatalf("blocks up to %d", got)
-	}
-	for range 3 { // idle, and short
-		x.unreserve()
-	}
-	if got := b.reserved[name]; got < ahead {
-		t.Fatalf("given back: blocks up to %d", got)
 	}
 	b.free = 0
 	had := b.reserved[name]

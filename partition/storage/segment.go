@@ -23,8 +23,6 @@ type segment struct {
 	// firstTimestamp is the largest timestamp of the first batch, from which segment.ms counts; format.UnknownTimestamp until it is read.
 	firstTimestamp int64
 
-	// looked is the size when Unreserve last saw it. It belongs to the actor.
-	looked int64
 	// modified is nil until retention needs it.
 	modified atomic.Pointer[modification]
 

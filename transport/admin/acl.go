@@ -176,12 +176,8 @@ type Verdict struct {
 
 type Verdicts []Verdict
 
-// CheckACLs says for each principal, operation and resource in wanted whether a client at from is authorized.
-func (c *Client) CheckACLs(ctx context.Context, wanted []protocol.ACL, from netip.Addr) (Verdicts, error) {
-	return c.CheckACLsWithGroups(ctx, wanted, from, nil)
-}
-
-// CheckACLsWithGroups is CheckACLs for a client whose token names these groups.
+// CheckACLsWithGroups says for each principal, operation and resource in wanted whether a client at from, whose token
+// names these groups, is authorized.
 func (c *Client) CheckACLsWithGroups(ctx context.Context, wanted []protocol.ACL, from netip.Addr, groups []string,
 ) (Verdicts, error) {
 	policy, err := policyOf(ctx, c)

@@ -11,16 +11,10 @@ import (
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
-// RefusedWrites returns, by the operating system's error, the partitions whose leader's last write has failed in the
-// last 30 s. Brokers that are down need not respond. Apache Kafka and earlier releases report none.
-func (c *Client) RefusedWrites(ctx context.Context, down ...int32) (map[string][]TopicPartition, error) {
-	r, err := c.Refusals(ctx, down...)
-	return r.Writes, err
-}
-
 // Refusals is what brokers refuse although the metadata shows no problem.
 type Refusals struct {
-	// Writes is the result of RefusedWrites.
+	// Writes has, by the operating system's error, the partitions whose leader's last write has failed in the last
+	// 30 s. Apache Kafka reports none.
 	Writes map[string][]TopicPartition
 	// Logins describes the listeners that no client can use: a SASL mechanism lacks keys, or a certificate expired.
 	Logins []string

@@ -145,11 +145,3 @@ func text(w http.ResponseWriter, status int, body string) {
 	w.WriteHeader(status)
 	w.Write([]byte(body))
 }
-
-// Crowd bounds the connections of an http.Server.
-//
-// Deprecated: use [httpserver.Limiter].
-type Crowd struct{ limiter httpserver.Limiter }
-
-// Changed is for http.Server.ConnState.
-func (c *Crowd) Changed(nc net.Conn, state http.ConnState) { c.limiter.Changed(nc, state) }

@@ -119,7 +119,7 @@ func (w *world) found(clock env.Clock, dispatcher actors.Dispatcher, log *slog.L
 	w.ctl = &fakeController{w: w, ids: 4000}
 	ctl := w.spawn("controller", w.ctl)
 	controller := func() actors.PID { return ctl }
-	ids, err := w.system.Spawn(cluster.NewProducerIDs(self, controller))
+	ids, err := w.system.Spawn(cluster.NewImages().ProducerIDs(self, controller))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,6 @@ type settingDoc struct {
 	Valid    string   `json:"valid,omitempty" doc:"valid values"`
 	Update   string   `json:"update" doc:"when it can be changed"`
 	Effect   string   `json:"effect" doc:"enforced, no effect (accepted and described), or refused if it would restrict access"`
-	Enforced bool     `json:"enforced" doc:"whether effect is enforced; deprecated, use effect"`
 	Synonyms []string `json:"synonyms,omitempty" doc:"broker settings that supply the value if it is not set, in order of precedence"`
 	Doc      string   `json:"doc"`
 	Owner    string   `json:"owner" doc:"user, broker or reassignment"`
@@ -105,7 +104,6 @@ func (d settingDoc) rows() [][]string {
 
 func docOf(k *config.Key, scope string) settingDoc {
 	d := settingDoc{Key: k.Name, Scope: scope, Type: k.Type.String(), Valid: k.Valid.Rule, Effect: string(k.Effect()), Doc: k.Documentation()}
-	d.Enforced = k.Enforced
 	rule := rules[scope](k.Name)
 	d.Owner, d.Risks = rule.Owner.String(), rule.Hazards()
 	for _, s := range k.Synonyms {

@@ -85,7 +85,7 @@ type Config struct {
 	IgnoredGroups func() []string
 	// Conditions calls done once, soon and on any thread, with the conditions that hold on the node. It may be nil.
 	Conditions func(done func([]condition.Found))
-	// ProducerIDs is the allocator made by cluster.NewProducerIDs.
+	// ProducerIDs is the allocator made by cluster.Images.ProducerIDs.
 	ProducerIDs actors.PID
 	// Coordinators finds those of groups and transactions; without it every group and transaction is COORDINATOR_NOT_AVAILABLE.
 	Coordinators Coordinators

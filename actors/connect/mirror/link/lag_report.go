@@ -22,17 +22,11 @@ const LagReportAgeMax = 2 * time.Minute
 
 func lagKeys(connector string) string { return keyLag + url.PathEscape(connector) + "/" }
 
-// ReportLag stores the offsets that a task has yet to copy, by target topic and partition; -1 if unknown.
-func (s *Store) ReportLag(ctx context.Context, connector string, task int, now time.Time,
-	topics map[string]map[int32]int64,
-) error {
-	return s.ReportLagAndStalls(ctx, connector, task, now, topics, nil)
-}
-
 // StalledAfter is the time without progress after which a partition that is not known to be complete is stalled.
 const StalledAfter = 30 * time.Second
 
-// ReportLagAndStalls is ReportLag with the target topics that have a stalled partition.
+// ReportLagAndStalls stores the offsets that a task has yet to copy, by target topic and partition (-1 if unknown), and
+// the target topics that have a stalled partition.
 func (s *Store) ReportLagAndStalls(ctx context.Context, connector string, task int, now time.Time,
 	topics map[string]map[int32]int64, stalled []string,
 ) error {
