@@ -156,7 +156,7 @@ func (s *shard) chunkLoaded(ctx *actors.Context, m *loaded) {
 	case l.life != s.life:
 	case l.only != nil && s.children[l.only.id] != l.only:
 	case l.err != nil && l.only == nil:
-		ctx.Logger().Error("cannot read a coordinator log", "shard", s.String(), "offset", l.from, "err", l.err)
+		ctx.Logger().Error("cannot read a coordinator log", "shard", s.String(), "offset", l.from, "error", l.err)
 		s.retryLater(ctx)
 	case l.err != nil:
 		s.unload(ctx, "cannot read the log: "+l.err.Error())

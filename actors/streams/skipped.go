@@ -121,7 +121,7 @@ func (l *SkipLog) Write(now time.Time, final bool, log func(msg string, args ...
 				"streamTime", time.UnixMilli(r.StreamTime).UTC())
 		}
 		if r.Err != nil {
-			args = append(args, "err", r.Err)
+			args = append(args, "error", r.Err)
 		}
 		if r.Reason == Misplaced {
 			log("results may be wrong, because records of one key may be in different partitions", args[4:]...)

@@ -151,7 +151,7 @@ func (c certificates) watch(ctx context.Context, log *slog.Logger) {
 		}
 		renewed, err := c.renew(false)
 		if err != nil {
-			log.Error("cannot reload a certificate", slog.Any("err", err))
+			log.Error("cannot reload a certificate", slog.Any("error", err))
 		}
 		if len(renewed) > 0 {
 			log.Info("certificates reloaded; new connections use them", slog.Any("renewed", renewed))

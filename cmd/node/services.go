@@ -126,7 +126,7 @@ func (h *httpServices) serve(ctx context.Context, s Service, l config.Listener, 
 
 func (h *httpServices) runServer(server *http.Server, socket net.Listener) {
 	if err := httpserver.Serve(server, socket); !errors.Is(err, http.ErrServerClosed) {
-		h.log.Error("an HTTP listener stopped", slog.String("address", socket.Addr().String()), slog.Any("err", err))
+		h.log.Error("an HTTP listener stopped", slog.String("address", socket.Addr().String()), slog.Any("error", err))
 	}
 }
 

@@ -128,7 +128,7 @@ func (s *Server) page(of func() any) http.HandlerFunc {
 		enc := json.NewEncoder(w)
 		enc.SetIndent("", "  ")
 		if err := enc.Encode(v); err != nil {
-			s.options.Logger.Debug("writing "+r.URL.Path, slog.Any("err", err))
+			s.options.Logger.Debug("writing "+r.URL.Path, slog.Any("error", err))
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TLS(settings ssl.Settings, log *slog.Logger) (*tls.Config, *http.Client, er
 	warn()
 	renew := func() {
 		if renewed, err := stores.Renew(false); err != nil {
-			log.Error("cannot reload the certificate; keeping the previous one", "err", err)
+			log.Error("cannot reload the certificate; keeping the previous one", "error", err)
 		} else if renewed {
 			log.Info("certificate reloaded", "expires", stores.Expires())
 			warn()

@@ -201,7 +201,7 @@ func (w *writer) maintain(ctx context.Context) {
 	if len(failures) > 0 && ctx.Err() == nil {
 		w.maintenanceError = failures[0]
 		if errors.Is(failures[0], connect.ErrRetriable) {
-			w.task.Log.Warn("table maintenance failed; it is retried", "table", w.name.String(), "err", failures[0])
+			w.task.Log.Warn("table maintenance failed; it is retried", "table", w.name.String(), "error", failures[0])
 		} else {
 			connect.Warn(w.task.Log, "maintenance of table %s failed: %v", w.name, failures[0])
 		}

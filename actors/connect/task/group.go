@@ -79,7 +79,7 @@ func (w *sink) move(ctx context.Context, m *move) error {
 	}
 	if m.kind == revoked {
 		if err := w.flush(ctx); errors.Is(err, connect.ErrRetriable) {
-			w.Log.Warn("partitions revoked before a flush; their next owner will redeliver the unflushed records", "partitions", m.partitions, "err", err)
+			w.Log.Warn("partitions revoked before a flush; their next owner will redeliver the unflushed records", "partitions", m.partitions, "error", err)
 		} else if err != nil {
 			return err
 		}
@@ -99,7 +99,7 @@ func (w *sink) commit(ctx, late context.Context) error {
 			w.Counters.Retrying.Store(nil)
 			return err
 		}
-		w.Log.Warn("flush failed; retrying", "err", err, "after", pause)
+		w.Log.Warn("flush failed; retrying", "error", err, "after", pause)
 		w.retry(err)
 		if err := w.wait(ctx, late, pause, nil); err != nil || ctx.Err() != nil {
 			return err
@@ -144,7 +144,7 @@ func (w *sink) flush(ctx context.Context) error {
 	// A failure loses nothing: the records are delivered again, or committed next time.
 	if err := commitGroup(w.withSinkOffsets(ctx), w.client, commit); err != nil {
 		w.Counters.CommitFailures.Add(1)
-		w.Log.Warn("cannot commit offsets; retrying at the next commit", "err", err)
+		w.Log.Warn("cannot commit offsets; retrying at the next commit", "error", err)
 		return nil
 	}
 	w.dirty = offsets != nil

@@ -135,7 +135,7 @@ func (w *source) commit(ctx context.Context) {
 	}
 	if err := w.places.write(ctx, offsets); err != nil {
 		if w.Counters.CommitFailures.Add(1); ctx.Err() == nil {
-			w.Log.Warn("cannot write offsets; retrying at the next commit", "err", err)
+			w.Log.Warn("cannot write offsets; retrying at the next commit", "error", err)
 		}
 		return
 	}
@@ -146,11 +146,11 @@ func (w *source) committed(ctx context.Context, offsets []connect.SourceOffset) 
 	clear(w.moved)
 	w.Counters.LastCommit.Store(time.Now().UnixMilli())
 	if err := w.places.copy(ctx, offsets); err != nil {
-		w.Log.Warn("cannot copy offsets to the worker's offset topic; retrying at the next commit", "err", err)
+		w.Log.Warn("cannot copy offsets to the worker's offset topic; retrying at the next commit", "error", err)
 	}
 	if c, ok := w.from.(connect.Committer); ok {
 		if err := c.Committed(ctx, offsets); err != nil {
-			w.Log.Warn("cannot notify the source of committed offsets; retrying at the next commit", "err", err)
+			w.Log.Warn("cannot notify the source of committed offsets; retrying at the next commit", "error", err)
 		}
 	}
 }
@@ -210,6 +210,6 @@ func (w *source) finish(ctx context.Context) {
 	}
 	_ = w.client.AbortBufferedRecords(ctx)
 	if err := w.client.EndTransaction(ctx, kgo.TryAbort); err != nil {
-		w.Log.Warn("cannot abort a transaction; consumers are blocked until it times out or the task restarts", "err", err)
+		w.Log.Warn("cannot abort a transaction; consumers are blocked until it times out or the task restarts", "error", err)
 	}
 }

@@ -235,7 +235,7 @@ func (o *Offsets) keep(r *kgo.Record) {
 		err = parse(r.Value, &offset)
 	}
 	if err != nil {
-		o.log.Warn("ignoring a record in the offset topic that is not in Kafka Connect's format", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "err", err)
+		o.log.Warn("ignoring a record in the offset topic that is not in Kafka Connect's format", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
 		return
 	}
 	key, _ := keyOf(connector, partition)

@@ -40,7 +40,7 @@ func (s *Spec) measure(ctx context.Context, r connect.Retainer) {
 	}()
 	bytes, err := r.Retained(ctx)
 	if err != nil || bytes < 0 {
-		s.Log.Debug("cannot measure the bytes retained for this source", "err", err)
+		s.Log.Debug("cannot measure the bytes retained for this source", "error", err)
 		s.Counters.Retained.Store(nil)
 		return
 	}

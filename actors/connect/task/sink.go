@@ -126,7 +126,7 @@ func (w *sink) leave(ctx context.Context) {
 	w.client.LeaveGroup()
 	left, err := kadm.NewClient(w.client).LeaveGroup(ctx, kadm.LeaveGroup(groupOf(&w.Spec)).InstanceIDs(instanceOf(&w.Spec)))
 	if err = errors.Join(err, left.Error()); err != nil && !errors.Is(err, kerr.UnknownMemberID) {
-		w.Log.Warn("cannot leave the group; the rebalance waits for the session timeout", "err", err)
+		w.Log.Warn("cannot leave the group; the rebalance waits for the session timeout", "error", err)
 	}
 }
 
@@ -250,7 +250,7 @@ func (w *sink) failure(fetches kgo.Fetches) (err error) {
 		case errors.As(e, &group) && forGood(e):
 			err = errors.Join(err, fmt.Errorf("joining the consumer group %s: %w", groupOf(&w.Spec), group.Err))
 		case errors.As(e, &gone), errors.As(e, &group):
-			w.Log.Warn("the consumer had to reset its position or rejoin the group", "topic", topic, "partition", partition, "err", e)
+			w.Log.Warn("the consumer had to reset its position or rejoin the group", "topic", topic, "partition", partition, "error", e)
 		default:
 			err = errors.Join(err, fmt.Errorf("reading partition %d of topic %s: %w", partition, topic, e))
 		}
@@ -372,7 +372,7 @@ func (w *sink) put(ctx, late context.Context) (bool, error) {
 			w.Counters.Retrying.Store(nil)
 			return true, nil
 		case errors.Is(err, connect.ErrRetriable):
-			w.Log.Warn("cannot deliver records to the sink; retrying", "err", err, "after", pause)
+			w.Log.Warn("cannot deliver records to the sink; retrying", "error", err, "after", pause)
 			w.retry(err)
 			if err := w.wait(ctx, late, pause, nil); err != nil || ctx.Err() != nil {
 				return false, err

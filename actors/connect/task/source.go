@@ -148,7 +148,7 @@ func (w *source) read(ctx context.Context) error {
 		case ctx.Err() != nil && err != nil:
 			return context.Cause(ctx)
 		case errors.Is(err, connect.ErrRetriable):
-			w.Log.Warn("poll failed; retrying", "err", err, "after", pause)
+			w.Log.Warn("poll failed; retrying", "error", err, "after", pause)
 			w.retry(err)
 			w.Pause.interrupts(ctx, func(ctx context.Context) { sleep(ctx, pause) })
 			pause = min(2*pause, pollPauseMax)

@@ -98,7 +98,7 @@ func (t *tolerance) take(ctx context.Context, f *fault, where ...any) bool {
 	}
 	t.counters.Errors.Add(1)
 	if t.log {
-		t.logger.Error("a record could not be processed", append([]any{"stage", f.stage, "class", f.class, "err", f.err, "skipped", t.all}, where...)...)
+		t.logger.Error("a record could not be processed", append([]any{"stage", f.stage, "class", f.class, "error", f.err, "skipped", t.all}, where...)...)
 	}
 	if t.all {
 		t.counters.Skipped.Add(1)

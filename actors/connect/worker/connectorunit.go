@@ -60,7 +60,7 @@ func (w *Worker) direct(name string, u *connectorUnit, e entry) {
 		u.failed = true
 		w.mu.Unlock()
 		trace = secret.Masked(trace)
-		w.Log.Error("connector failed", "connector", name, "again", again.String(), "err", trace)
+		w.Log.Error("connector failed", "connector", name, "again", again.String(), "error", trace)
 		say(StateFailed, trace+promise(again))
 	}
 	u.start(func() {

@@ -27,8 +27,8 @@ func TestTheLogHasNoSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Log.With("task", 1).Warn("records could not be put", "err", errors.New("Post http://x/s3cret: refused"), "at", "s3cret", "n", 7)
-	if got := out.String(); strings.Contains(got, "s3cret") || !strings.Contains(got, `connector=a task=1 err="Post http://x/${env:HOOK}: refused" at=${env:HOOK} n=7`) {
+	s.Log.With("task", 1).Warn("records could not be put", "error", errors.New("Post http://x/s3cret: refused"), "at", "s3cret", "n", 7)
+	if got := out.String(); strings.Contains(got, "s3cret") || !strings.Contains(got, `connector=a task=1 error="Post http://x/${env:HOOK}: refused" at=${env:HOOK} n=7`) {
 		t.Error(got)
 	}
 }
@@ -36,7 +36,7 @@ func TestTheLogHasNoSecrets(t *testing.T) {
 func TestAPasswordInAnAddressIsNotLogged(t *testing.T) {
 	var out strings.Builder
 	log := slog.New(discreet{slog.NewTextHandler(&out, nil), secret.Hider{}})
-	log.Warn("reading", "err", errors.New(`dialing "postgres://me:sesame@db/shop"`))
+	log.Warn("reading", "error", errors.New(`dialing "postgres://me:sesame@db/shop"`))
 	if got := out.String(); !strings.Contains(got, "postgres://me:[hidden]@db/shop") {
 		t.Error(got)
 	}

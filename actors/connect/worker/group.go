@@ -96,7 +96,7 @@ func (g *group) run(ctx context.Context) {
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), g.between+time.Second)
 		defer cancel()
 		if err := g.remove(leaving, id); err != nil {
-			g.log.Warn("cannot leave the group; the rebalance waits for the session timeout", "group", g.id, "err", err)
+			g.log.Warn("cannot leave the group; the rebalance waits for the session timeout", "group", g.id, "error", err)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (g *group) failed(err error) {
 	default:
 	}
 	if g.told != err.Error() {
-		g.log.Warn("cannot join the group; retrying", "group", g.id, "err", err)
+		g.log.Warn("cannot join the group; retrying", "group", g.id, "error", err)
 	}
 	g.told = err.Error()
 }

@@ -90,7 +90,7 @@ func (n *notes) follow() {
 			return
 		}
 		fetches.EachError(func(topic string, p int32, err error) {
-			n.log.Warn("cannot read the config or status topic", "topic", topic, "partition", p, "err", err)
+			n.log.Warn("cannot read the config or status topic", "topic", topic, "partition", p, "error", err)
 		})
 		for _, w := range n.take(fetches) {
 			n.wished(w)
@@ -116,7 +116,7 @@ func (n *notes) take(fetches kgo.Fetches) (wishes []wish) {
 			n.noteWriter(string(r.Key), r.Value)
 		}
 		if err != nil {
-			n.log.Warn("skipping an unrecognised record", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "err", err)
+			n.log.Warn("skipping an unrecognised record", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
 		}
 		if w != nil && n.live {
 			wishes = append(wishes, *w)
@@ -207,7 +207,7 @@ func (n *notes) until(ctx context.Context, silence time.Duration, seen func() bo
 func (n *notes) tell(r record) {
 	n.client.Produce(context.Background(), &kgo.Record{Topic: n.statuses, Key: []byte(r.key), Value: r.value}, func(_ *kgo.Record, err error) {
 		if err != nil && !errors.Is(err, kgo.ErrClientClosed) {
-			n.log.Warn("cannot write connector status", "topic", n.statuses, "key", r.key, "err", err)
+			n.log.Warn("cannot write connector status", "topic", n.statuses, "key", r.key, "error", err)
 		}
 	})
 }

@@ -71,7 +71,7 @@ func (w *Worker) begin(l lease) {
 	u.fail = func(trace string, again time.Duration) {
 		u.failed.Store(true)
 		trace = secret.Masked(hide.Replace(trace))
-		w.Log.Error("task failed", "connector", l.Connector, "task", l.Task, "again", again.String(), "err", trace)
+		w.Log.Error("task failed", "connector", l.Connector, "task", l.Task, "again", again.String(), "error", trace)
 		status.set(Activity{State: StateFailed, Version: plugin.Version, Trace: trace + promise(again)})
 	}
 	w.tasks[l] = u

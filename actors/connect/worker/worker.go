@@ -112,7 +112,7 @@ func (w *Worker) join(ctx context.Context) error {
 	}
 	w.beside, w.end = context.WithCancel(context.Background())
 	if err := w.group.succeed(ctx, w.self()); err != nil {
-		w.Log.Warn("cannot check for a previous instance of this worker; if there is one, the rebalance waits for its session timeout", "group", w.group.id, "err", err)
+		w.Log.Warn("cannot check for a previous instance of this worker; if there is one, the rebalance waits for its session timeout", "group", w.group.id, "error", err)
 	}
 	w.running.Go(func() { w.group.run(w.beside) })
 	w.running.Go(func() { w.tend(w.beside) })
@@ -261,7 +261,7 @@ func (w *Worker) given(id string, a assignment) {
 
 // lost stops everything: others may have it soon, or already.
 func (w *Worker) lost(id string, reason error) {
-	w.Log.Warn("this worker is no longer a member of its group: stopping its tasks and rejoining", "group", w.group.id, "err", reason)
+	w.Log.Warn("this worker is no longer a member of its group: stopping its tasks and rejoining", "group", w.group.id, "error", reason)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if mutation.Is(mutation.LostGoesOn) {
@@ -297,7 +297,7 @@ func (w *Worker) watch() {
 			}
 			w.Log.Info("another worker has exited; reassigning its tasks", "worker", p.URL)
 			if err := w.group.remove(ctx, p.ID); err != nil && ctx.Err() == nil {
-				w.Log.Warn("cannot remove the worker from the group; the rebalance waits for its session timeout", "worker", p.URL, "err", err)
+				w.Log.Warn("cannot remove the worker from the group; the rebalance waits for its session timeout", "worker", p.URL, "error", err)
 			}
 			w.group.rejoin()
 		})

@@ -125,7 +125,7 @@ func (d *Directory) Task(name string) (state.Backend, error) {
 	path := filepath.Join(d.path, "task-"+name)
 	db, err := d.open(path)
 	if err != nil && damaged(path, err) {
-		slog.Warn("task stores are corrupt; restoring from the changelogs", "directory", path, "err", err)
+		slog.Warn("task stores are corrupt; restoring from the changelogs", "directory", path, "error", err)
 		if err = os.RemoveAll(path); err == nil {
 			db, err = d.open(path)
 		}

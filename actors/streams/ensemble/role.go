@@ -168,7 +168,7 @@ func (m *member) failed(ctx *actors.Context, id taskID, err error) {
 
 // pauseTask reports the failure of a task, and schedules its retry.
 func (m *member) pauseTask(ctx *actors.Context, id taskID, err error) {
-	args := []any{"application", m.topology.Name, "task", id.String(), "err", err}
+	args := []any{"application", m.topology.Name, "task", id.String(), "error", err}
 	if e := (*streams.RecordError)(nil); errors.As(err, &e) && e.Stack != nil {
 		args = append(args, "stack", string(e.Stack))
 	}

@@ -17,7 +17,7 @@ const sourceNode, processorNode, sinkNode = 1, 2, 3
 func (m *member) describe(ctx context.Context, id string) {
 	req := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: m.group, MemberID: id, TopologyDescription: descriptionOf(m.topology.Outline())}
 	if _, err := m.ask(ctx, req); err != nil && !passing(err) {
-		m.Log.Warn("the group rejected the topology description", "application", m.group, "err", err)
+		m.Log.Warn("the group rejected the topology description", "application", m.group, "error", err)
 	}
 }
 

@@ -126,7 +126,7 @@ func (i *Instance) launch(c Config, options []kgo.Opt, protocols []Protocol) {
 		working.Go(func() { // which has nothing to commit, and so no error for Stop
 			_ = persist(running, func() error { return i.globals.run(running, options) }, func(err error, rest time.Duration) {
 				i.globals.trouble.Store(new("cannot read the global tables: " + err.Error()))
-				c.Log.Warn("cannot read the global tables; retrying", "application", topology.Name, "after", rest, "err", err)
+				c.Log.Warn("cannot read the global tables; retrying", "application", topology.Name, "after", rest, "error", err)
 			})
 		})
 	}
@@ -159,7 +159,7 @@ func (i *Instance) run(ctx context.Context, begin func() *worker) error {
 		if rest > restMin { // it keeps failing, and is not healthy between two errors
 			w.door.failing.Store(&failing{err.Error(), time.Now().Add(rest + unreachableMost)})
 		}
-		w.Log.Warn("rejoining the group", "application", i.Topology.Name, "after", rest, "err", err)
+		w.Log.Warn("rejoining the group", "application", i.Topology.Name, "after", rest, "error", err)
 	})
 	if !w.open { // whatever has ended it, nothing is left to do again
 		return nil

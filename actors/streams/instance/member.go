@@ -74,7 +74,7 @@ func (m *member) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 	defer cancel()
 	if _, err := m.insist(ctx, req); err != nil {
-		m.Log.Debug("cannot leave the group", "application", m.group, "err", err)
+		m.Log.Debug("cannot leave the group", "application", m.group, "error", err)
 	}
 }
 

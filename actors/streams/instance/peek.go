@@ -33,7 +33,7 @@ func (w *worker) peek(fetches kgo.Fetches) {
 	defer cancel()
 	ends, err := lastStable.find(ctx, w.client, silent)
 	if err != nil {
-		w.Log.Debug("cannot check partitions for records", "application", w.topology.Name, "err", err)
+		w.Log.Debug("cannot check partitions for records", "application", w.topology.Name, "error", err)
 	}
 	for _, p := range silent {
 		l := w.of[p].lanes[p]

@@ -165,7 +165,7 @@ func (w *worker) fail(t *work, err error) error {
 	if ended := context.Cause(w.member.seat.ctx); ended != nil && errors.Is(err, ended) { // not the task's fault
 		return ended
 	}
-	args := []any{"task", t.String(), "err", err}
+	args := []any{"task", t.String(), "error", err}
 	if e, ok := errors.AsType[*streams.RecordError](err); ok && e.Stack != nil {
 		args = append(args, "stack", string(e.Stack))
 	}

@@ -39,7 +39,7 @@ func (w *worker) purge(now time.Time) {
 			w.Log.Warn("repartition topics grow without limit, because the application lacks DELETE on them",
 				"application", w.topology.Name)
 		} else if err != nil {
-			w.Log.Debug("cannot purge processed records", "application", w.topology.Name, "err", err)
+			w.Log.Debug("cannot purge processed records", "application", w.topology.Name, "error", err)
 		}
 	}()
 }

@@ -38,7 +38,7 @@ func (r *restorer) run(ctx context.Context) {
 	r.told = time.Now()
 	_ = persist(ctx, func() error { return r.attempts(ctx) }, func(err error, rest time.Duration) {
 		r.trouble.Store(new(err.Error()))
-		r.by.Log.Warn("cannot start a task or restore its stores; retrying", "task", r.taskID.String(), "application", r.by.topology.Name, "again", rest, "err", err)
+		r.by.Log.Warn("cannot start a task or restore its stores; retrying", "task", r.taskID.String(), "application", r.by.topology.Name, "again", rest, "error", err)
 	})
 }
 

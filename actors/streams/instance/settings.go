@@ -72,7 +72,7 @@ func enforce(ctx context.Context, adm *kadm.Client, topic string, wanted map[str
 	has, err := settingsOf(ctx, adm, topic)
 	if err != nil {
 		if !errors.Is(err, kerr.UnknownTopicOrPartition) { // else it was just created, with its settings
-			log.Warn("cannot check the settings of an internal topic", "topic", topic, "err", err)
+			log.Warn("cannot check the settings of an internal topic", "topic", topic, "error", err)
 		}
 		return wanted, nil
 	}

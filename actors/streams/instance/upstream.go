@@ -39,7 +39,7 @@ func (w *worker) awaitUpstream(ctx context.Context, t *work) {
 			done <- end
 			if err != nil && ctx.Err() == nil {
 				w.Log.Warn("a join no longer waits for its repartitioned input, and may miss older records of that",
-					"application", w.topology.Name, "task", t.String(), "topic", p.topic, "err", err)
+					"application", w.topology.Name, "task", t.String(), "topic", p.topic, "error", err)
 			}
 		})
 	}

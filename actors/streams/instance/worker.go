@@ -149,7 +149,7 @@ func (w *worker) turn(fetches kgo.Fetches) error {
 // sweep closes the stores that no task has had for long.
 func (w *worker) sweep(now time.Time) {
 	if err := w.shelf.sweep(now.Add(-linger)); err != nil {
-		w.Log.Error("cannot close unused stores", "application", w.topology.Name, "err", err)
+		w.Log.Error("cannot close unused stores", "application", w.topology.Name, "error", err)
 	}
 }
 

@@ -102,13 +102,13 @@ func (in *inside) keep(ctx context.Context, bound []string) {
 		err := in.run(ctx, bound, levels, log)
 		if ctx.Err() != nil {
 			if err != nil {
-				log.Warn("the Connect worker did not stop cleanly", "err", err)
+				log.Warn("the Connect worker did not stop cleanly", "error", err)
 			}
 			return
 		}
 		in.health.Failed()
 		p := problem.Explain(err)
-		log.Error("the Connect worker failed; the broker continues without it", "err", p.Error(), "next", insideAdvice(err, p), "again", pause.String())
+		log.Error("the Connect worker failed; the broker continues without it", "error", p.Error(), "next", insideAdvice(err, p), "again", pause.String())
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():

@@ -71,7 +71,7 @@ func (r *reloading) reload() {
 		}
 	}
 	if wrong != nil {
-		r.log.Error("SIGHUP: invalid settings, nothing was changed", slog.Any("err", wrong), list("inForce", done), list("failed", failed))
+		r.log.Error("SIGHUP: invalid settings, nothing was changed", slog.Any("error", wrong), list("inForce", done), list("failed", failed))
 		return
 	}
 	r.log.Info("SIGHUP: settings reloaded", list("inForce", done), list("failed", failed), list("needRestart", r.others(now)))

@@ -74,7 +74,7 @@ func serveHealth(paths string, check func() error, log *slog.Logger) (stop func(
 		failures = errors.Join(failures, err)
 	}
 	if failures != nil {
-		log.Warn("troupe healthcheck will fail: cannot create its socket", slog.Any("err", failures))
+		log.Warn("troupe healthcheck will fail: cannot create its socket", slog.Any("error", failures))
 	}
 	return func() {}
 }

@@ -69,7 +69,7 @@ func detectMemoryLimit(log *slog.Logger) int64 {
 		limit = int64(min(uint64(limit), cgroup))
 	case !errors.Is(err, memlimit.ErrNoLimit) && !errors.Is(err, memlimit.ErrNoCgroup) &&
 		!errors.Is(err, memlimit.ErrCgroupsNotSupported):
-		log.Warn("cannot read the cgroup's memory limit", "err", err, "next", "set "+memoryLimitKey)
+		log.Warn("cannot read the cgroup's memory limit", "error", err, "next", "set "+memoryLimitKey)
 	}
 	return limit
 }

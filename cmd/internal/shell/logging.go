@@ -18,7 +18,7 @@ func (t Terminal) Handler() slog.Handler {
 	if t.ErrTTY {
 		return tint.NewTextHandler(out, &tint.Options{Level: lowest, TimeFormat: time.TimeOnly + ".000", NoColor: !t.colour})
 	}
-	return withErrorKey{slog.NewJSONHandler(out, &slog.HandlerOptions{Level: lowest})}
+	return slog.NewJSONHandler(out, &slog.HandlerOptions{Level: lowest})
 }
 
 // FlushLogs waits a little for the log lines that standard error has not yet taken.

@@ -60,7 +60,7 @@ func runStream(broker, door string) error {
 		if err == nil {
 			select {}
 		}
-		slog.Warn("the topics or the broker are not there yet", "err", err)
+		slog.Warn("the topics or the broker are not there yet", "error", err)
 		time.Sleep(200 * time.Millisecond)
 	}
 }

@@ -114,7 +114,7 @@ func countingTask(lease, turn, broker string) error {
 			return err
 		}
 		if err = task.Run(ctx, s); err != nil {
-			s.Log.Error("the task ended", "turn", turn, "err", err)
+			s.Log.Error("the task ended", "turn", turn, "error", err)
 		}
 	}
 	return nil

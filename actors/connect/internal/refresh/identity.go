@@ -33,7 +33,7 @@ func (t *Tracker) topicIDs(ctx context.Context, topics []string) map[string][16]
 	defer cancel()
 	ids, err := t.task.TopicIDs(ctx, topics)
 	if err != nil {
-		t.task.Log.Debug("cannot find the IDs of the topics", "err", err)
+		t.task.Log.Debug("cannot find the IDs of the topics", "error", err)
 	}
 	return ids
 }

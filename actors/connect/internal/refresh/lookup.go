@@ -99,7 +99,7 @@ func (t *Tracker) copies(ctx context.Context, topics []string) map[string]connec
 	if t.task.Copies != nil {
 		found, err := t.task.Copies(ctx, topics)
 		if err != nil && !always {
-			t.task.Log.Debug("cannot find the Iceberg tables of the topics", "err", err)
+			t.task.Log.Debug("cannot find the Iceberg tables of the topics", "error", err)
 			return nil
 		}
 		maps.Copy(all, found)

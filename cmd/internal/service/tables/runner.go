@@ -109,9 +109,9 @@ func (r *runner) setProblem(err error) {
 	case err == nil && before != nil:
 		r.log.Info("the Iceberg table continues")
 	case err != nil && !isTransient(err) && (before == nil || before.Error() != err.Error()):
-		r.log.Error("the Iceberg table has stopped", "err", err)
+		r.log.Error("the Iceberg table has stopped", "error", err)
 	case err != nil && before == nil:
-		r.log.Warn("cannot write the Iceberg table; retrying", "err", describe(err))
+		r.log.Warn("cannot write the Iceberg table; retrying", "error", describe(err))
 	}
 }
 

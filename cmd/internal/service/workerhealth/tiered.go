@@ -77,7 +77,7 @@ func keepLocal(ctx context.Context, adm *kadm.Client, t kadm.ResourceConfig, log
 		err = cmp.Or(err, a.Err)
 	}
 	if err != nil {
-		log.Warn("cannot keep a tiered topic of the worker on local disk", "topic", t.Name, "err", err,
+		log.Warn("cannot keep a tiered topic of the worker on local disk", "topic", t.Name, "error", err,
 			"next", "set "+strings.Join(keys, ", ")+" to -1")
 		return
 	}
