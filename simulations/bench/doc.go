@@ -16,12 +16,9 @@
 // `-rows tiered` measures tiered storage (tiered.go), `-rows backup` backups (backup.go), and `-rows iceberg` Iceberg
 // tables (iceberg.go). Those rows are not published, and their files state the targets and methods.
 //
-// `-rows delayed` measures over a link with a round-trip time (delayed_rows.go). The program then runs in a new network
-// namespace, which needs root, /dev/net/tun and the ip command. Those rows are not published either.
-//
 // To profile, hold one subject at a fixed rate. The nodes serve /debug/pprof on ports 21302, 21305 and 21308:
 //
 //	go run ./simulations/bench -kafka none -rows realistic -subjects 'troupe disk' -hold -rounds 1 -seconds 30
 //
-// Only loopback and that namespace are used, and only processes that this program started are ended.
+// Only loopback is used, and only processes that this program started are ended.
 package main

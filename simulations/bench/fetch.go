@@ -133,43 +133,6 @@ func (l fetchLoad) readAnswer(r *bufio.Reader) (int, error) {
 // tailRate is what is written and read, in records a second, while others catch up.
 const tailRate = 5_000
 
-func (r *run) catchUpRow() error {
-	return r.each(r.variants(), nil, func(v variant, b *process.Broker, c *client) error {
-		load, err := store(c, "stored")
-		if err != nil {
-			return err
-		}
-		return r.catchUpRounds(v.label, b, c, load)
-	})
-}
-
-// catchUpRounds times records from producer to consumer while others read as fast as they can what the page cache does not have.
-func (r *run) catchUpRounds(label string, b *process.Broker, c *client, load fetchLoad) error {
-	if err := c.ready("latency", 8); err != nil {
-		return err
-	}
-	if _, err := endToEnd(b, "latency", 20_000, r.warmUp(label)/2, time.Second); err != nil {
-		return err
-	}
-	for round := range r.rounds {
-		if err := evict(r.data()); err != nil {
-			return err
-		}
-		var read throughput
-		var failed error
-		var reading sync.WaitGroup
-		load.Warm, load.For = 0, r.span
-		reading.Go(func() { time.Sleep(r.span / 2); read, failed = load.run(b) })
-		tail, err := endToEnd(b, "latency", tailRate, r.span/2, r.span)
-		if reading.Wait(); err != nil || failed != nil {
-			return errors.Join(err, failed)
-		}
-		r.report.add("a live tail beside catch-up reads", label, sample{"MB/s": read.MBps, "p50 ms": tail.P50, "p99 ms": tail.P99})
-		r.progress("catch-up %s round %d/%d: %.0f MB/s; the tail p50 %.2f p99 %.2f ms", label, round+1, r.rounds, read.MBps, tail.P50, tail.P99)
-	}
-	return nil
-}
-
 // store fills a topic with a GiB of whole batches, and returns the load that reads them.
 func store(c *client, topic string) (fetchLoad, error) {
 	batch, records := encodeBatch(256 << 10)

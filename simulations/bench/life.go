@@ -4,9 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,32 +16,6 @@ func (r *run) partitionsRow() error {
 		b, _, err := startToFirstAck(v.Subject, r.fresh(), "first", 0)
 		if err == nil {
 			err = r.crowd("10,000 partitions", v, b, 10_000)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// hugeRow has Apache Kafka only where the machine lets it: it holds a file and two mappings for each partition.
-func (r *run) hugeRow() error {
-	const row, partitions = "100,000 partitions", 100_000
-	var files syscall.Rlimit
-	text, _ := os.ReadFile("/proc/sys/vm/max_map_count")
-	mappings, _ := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return err
-	}
-	for _, v := range r.plain() {
-		if v.Name == "kafka" && (files.Max <= partitions || mappings <= 2*partitions) {
-			r.report.Notes[row] = fmt.Sprintf("Kafka was not measured. It needs one open file and two memory\n"+
-				"mappings per partition, and this machine limits a process to %d and %d.", files.Max, mappings)
-			continue
-		}
-		b, _, err := startToFirstAck(v.Subject, r.fresh(), "first", 0)
-		if err == nil {
-			err = r.crowd(row, v, b, partitions)
 		}
 		if err != nil {
 			return err

@@ -58,7 +58,6 @@ type options struct {
 	work, out                      string
 	rate                           int
 	hold                           bool
-	roundTrip                      time.Duration
 	warmUpMax                      time.Duration
 	overrides                      map[string]string
 	tiered                         tieredSizes
@@ -74,11 +73,11 @@ func parseFlags() options {
 		"`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without Kafka")
 	flag.StringVar(&o.jarCache, "jar-cache", "", "`directory` that keeps fetched jars (default in -work)")
 	flag.StringVar(&o.rowNames, "rows", "",
-		"comma-separated rows, \"tiered\", \"backup\", \"iceberg\" or \"delayed\" for those so named, "+
+		"comma-separated rows, \"tiered\", \"backup\" or \"iceberg\" for those so named, "+
 			"or \"all\" for the others (default those marked *)"+describeRows())
 	flag.StringVar(&o.only, "subjects", "",
 		"measure only subjects whose label has one of these comma-separated `prefixes`, such as \"troupe disk,fio\"")
-	flag.Func("loads", "measure only the produce, end-to-end, scaling and delayed workloads that match this `regexp`",
+	flag.Func("loads", "measure only the produce, end-to-end and scaling workloads that match this `regexp`",
 		func(expr string) (err error) {
 			o.loads, err = regexp.Compile(expr)
 			return err
@@ -90,7 +89,6 @@ func parseFlags() options {
 	flag.IntVar(&o.rate, "rate", realisticRate, "fixed rate of the row realistic, in records/s")
 	flag.BoolVar(&o.hold, "hold", false, "row realistic: only hold -rate for -seconds, and print the brokers' pids")
 	flag.DurationVar(&o.warmUpMax, "warm-up", realisticWarmMax, "upper limit for each warm-up of Kafka")
-	flag.DurationVar(&o.roundTrip, "round-trip", 40*time.Millisecond, "round-trip time of the delayed rows")
 	flag.Func("set", "further settings of troupe, as `key=value,...`", func(list string) error {
 		return parseSettings(list, o.overrides)
 	})
@@ -119,8 +117,8 @@ func parseSettings(list string, settings map[string]string) error {
 }
 
 func measure(o options) error {
-	if o.rounds < 1 || o.span <= 0 || o.rate < 1 || o.icebergMB < 1 || o.roundTrip <= 0 {
-		return errors.New("-rounds, -seconds, -rate, -iceberg-mb and -round-trip must be positive")
+	if o.rounds < 1 || o.span <= 0 || o.rate < 1 || o.icebergMB < 1 {
+		return errors.New("-rounds, -seconds, -rate and -iceberg-mb must be positive")
 	}
 	if err := o.tiered.check(); err != nil {
 		return err
@@ -134,14 +132,6 @@ func measure(o options) error {
 			return err
 		}
 		defer func() { _ = os.RemoveAll(o.work) }()
-	}
-	if slices.ContainsFunc(selected, func(row row) bool { return row.traits&delayed != 0 }) {
-		if os.Getenv(isolatedVariable) == "" {
-			return runIsolated(o)
-		}
-		if err := prepareNamespace(); err != nil {
-			return err
-		}
 	}
 	r, err := newRun(o)
 	if err != nil {

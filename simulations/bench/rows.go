@@ -24,7 +24,6 @@ const (
 	tiering   // selected by "tiered", and not by "all"
 	backups   // selected by "backup", and not by "all"
 	tables    // selected by "iceberg", and not by "all"
-	delayed   // selected by "delayed", and not by "all"; runs in a new network namespace
 )
 
 // rows run in this order. Those that share single nodes are adjacent, so that Kafka starts once for them.
@@ -47,22 +46,14 @@ var rows = []row{
 	{"scaling", published, (*run).scalingRow, "CPU with ten times the partitions, connections or stored bytes"},
 	{"life", published, (*run).lifeRow, "start and idle RSS"},
 	{"failover", published, (*run).failOverRow, "how long clients wait after kill -9 of the controller"},
-	{"sustained", 0, (*run).sustainedRow, "70 % of the maximum with retention and a cold reader, 60 x -seconds"},
-	{"catch-up", 0, (*run).catchUpRow, "a live tail beside reads from the disk"},
 	{"tls", 0, (*run).tlsRow, "256 KiB batches produced and fetched with TLS and in plaintext"},
 	{"authorizer", 0, (*run).authorizerRow, "4 KiB batches with 10,000 ACLs and 100 groups, and without an authorizer"},
-	{"connections", 0, (*run).connectionsRow, "10,000 idle ones, 20,000 above the limit, 1,000 busy ones"},
 	{"client", 0, (*run).clientRow, "the producers of franz-go, librdkafka and Apache Kafka"},
-	{"native", 0, (*run).nativeRow, "the actor client and franz-go: throughput and latency"},
 	{"transactions", 0, (*run).transactionsRow, "transactions of 100 records; offset commits, 256 in flight"},
-	{"members", 0, (*run).membersRow, "100 members of a group over 300 partitions join, ten leave"},
-	{"coordinators", 0, (*run).coordinatorsRow, "10,000 groups and transactional ids; recovery of 1,000,000 offsets"},
-	{"compaction", 0, (*run).compactionRow, "10,000,000 records of 100,000 keys, with and without the cleaner"},
 	{"console-search", 0, (*run).consoleSearchRow, "one record in 10,000,000: the console, and consume with grep"},
 	{"console-tails", 0, (*run).consoleTailsRow, "256 KiB batches with and without ten live tails"},
 	{"partitions", 0, (*run).partitionsRow, "10,000 partitions: creation, idle, recovery"},
 	{"memory", 0, (*run).memoryRow, "10,000 active partitions with a memory limit of 1 GiB: peak RSS"},
-	{"huge", 0, (*run).hugeRow, "100,000 partitions: creation, idle, recovery"},
 	{"tiered-produce", tiering, (*run).tieredProduceRow, "throughput, and p99 at half of it, with tiering on and off"},
 	{"tiered-history", tiering, (*run).tieredHistoryRow, "one consumer of remote records, and a plain download"},
 	{"tiered-tail", tiering, (*run).tieredTailRow, "a live tail with and without four readers of remote records"},
@@ -80,9 +71,6 @@ var rows = []row{
 	{"iceberg-1000", tables, (*run).icebergTables1000Row, "added RSS for 1,000 tables with a backlog"},
 	{"iceberg-objects", tables, (*run).icebergObjectsRow, "objects written for 1,000 upserts over 30 days of history"},
 	{"iceberg-metadata", tables, (*run).icebergMetadataRow, "metadata per commit with 48 partitions, 400 snapshots"},
-	{"delayed-acks", delayed, (*run).delayedAcksRow, "acks=all with -round-trip between three brokers"},
-	{"delayed-replication", delayed, (*run).delayedReplicationRow, "one partition's rate with and without that delay"},
-	{"delayed-consumer", delayed, (*run).delayedConsumerRow, "a distant consumer: the default send buffer, and -1"},
 }
 
 // selectRows interprets -rows.
@@ -93,15 +81,13 @@ func selectRows(list string) ([]row, error) {
 	case "":
 		wanted = func(r row) bool { return r.traits&published != 0 }
 	case "all":
-		wanted = func(r row) bool { return r.traits&(shorthand|tiering|backups|tables|delayed) == 0 }
+		wanted = func(r row) bool { return r.traits&(shorthand|tiering|backups|tables) == 0 }
 	case "tiered":
 		wanted = func(r row) bool { return r.traits&tiering != 0 }
 	case "backup":
 		wanted = func(r row) bool { return r.traits&backups != 0 }
 	case "iceberg":
 		wanted = func(r row) bool { return r.traits&tables != 0 }
-	case "delayed":
-		wanted = func(r row) bool { return r.traits&delayed != 0 }
 	default:
 		for _, name := range names {
 			if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {

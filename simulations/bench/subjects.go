@@ -5,7 +5,6 @@ import "fmt"
 // Addresses of the subjects, below the kernel's range for outgoing connections.
 const (
 	troupeAddr = "127.0.0.1:21092"
-	nativeAddr = "127.0.0.1:21093" // peer.listeners
 	troupeHTTP = "127.0.0.1:21644"
 	secureAddr = "127.0.0.1:21094" // of whichever subject speaks TLS
 	kafkaAddr  = "127.0.0.1:21192"

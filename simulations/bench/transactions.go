@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -138,4 +140,33 @@ func (r *run) transactionsRow() error {
 		}
 		return nil
 	})
+}
+
+// commitAll commits the offset for the first partitions of the topic, in one request.
+func commitAll(ctx context.Context, cl *kgo.Client, group, topic string, id [16]byte, partitions int, offset int64) error {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = group
+	t := kmsg.NewOffsetCommitRequestTopic()
+	t.Topic, t.TopicID = topic, id
+	for p := range partitions {
+		row := kmsg.NewOffsetCommitRequestTopicPartition()
+		row.Partition, row.Offset = int32(p), offset
+		t.Partitions = append(t.Partitions, row)
+	}
+	req.Topics = append(req.Topics, t)
+	answer, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode)
+}
+
+func topicID(ctx context.Context, cl *kgo.Client, topic string) ([16]byte, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	answer, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return [16]byte{}, err
+	}
+	return answer.Topics[0].TopicID, kerr.ErrorForCode(answer.Topics[0].ErrorCode)
 }
