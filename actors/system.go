@@ -8,6 +8,7 @@ import (
 	"maps"
 	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,6 +55,7 @@ type System struct {
 	stats        counters
 	ids          atomic.Uint64
 	edges        atomic.Uint64
+	unnamed      atomic.Uint64 // names actors; protoactor-go's own method for that differs between its versions
 	asks         asks
 	recorder     recorder
 	working      sync.WaitGroup // offloaded work, which may outlive its actor
@@ -135,7 +137,7 @@ func (s *System) newCell(spec Spec) *cell {
 // cell in newborn.
 func (s *System) spawn(parent actor.SpawnerContext, name string, c *cell) (PID, error) {
 	if name == "" {
-		name = s.proto.ProcessRegistry.NextId()
+		name = "$" + strconv.FormatUint(s.unnamed.Add(1), 36)
 	}
 	s.spawning.Lock()
 	s.newborn = c

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -40,7 +38,9 @@ func (f *Failure) Unwrap() error { return f.Err }
 
 // Await waits for the response to a RequestFuture, and returns a *Failure as the error. Future.Result cannot: it treats
 // every response as a success. If the future times out, the request may still succeed.
-func Await[T Produced | Committed](future *actor.Future) (*T, error) {
+//
+// future is an *actor.Future, or an actor.Future in the versions of protoactor-go where that is an interface.
+func Await[T Produced | Committed](future interface{ Result() (any, error) }) (*T, error) {
 	response, err := future.Result()
 	if err != nil {
 		return nil, err
