@@ -52,8 +52,9 @@ func (c *changes) add(offset int64, d *image.Delta) {
 }
 
 // since lists the topics that changed after an offset, each once; false if that is not known any more.
+// A client at offset -1 knows nothing, so it needs all topics.
 func (c *changes) since(offset int64) (ids []protocol.TopicID, ok bool) {
-	if !c.some || offset < c.from {
+	if !c.some || offset < max(c.from, 0) {
 		return nil, false
 	}
 	first := sort.Search(len(c.log), func(i int) bool { return c.log[i].at > offset })

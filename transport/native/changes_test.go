@@ -43,3 +43,12 @@ func TestNoChangeIsMissed(t *testing.T) {
 		t.Errorf("only %d are told what changed", told)
 	}
 }
+
+func TestANewClientGetsAllTopicsIfTheFirstImageWasEmpty(t *testing.T) {
+	var c changes
+	c.add(-1, &image.Delta{})
+	c.add(0, &image.Delta{TopicsCreated: []protocol.TopicID{{1}}})
+	if _, ok := c.since(-1); ok {
+		t.Error("it gets only the changes")
+	}
+}
