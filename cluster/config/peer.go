@@ -9,7 +9,6 @@ type Peer struct {
 	Listener string   // host:port; empty: there are no others
 	Reached  string   // host:port that others are told
 	Secret   string   // empty: none
-	Clients  string   // the secret of applications; empty: they are let in only where there is no Secret
 	Join     []string // host:port of other nodes, perhaps its own among them
 	Expect   int      // empty nodes that found a cluster; 0: none do
 
@@ -40,8 +39,7 @@ func (p Peer) unfinished(key string) string {
 func (b *Broker) peer() error {
 	p := Peer{
 		Listener: b.String("peer.listeners"), Reached: b.String("peer.advertised.listeners"), Secret: b.String("peer.secret"), Join: b.List("peer.join"),
-		Clients: b.String("peer.client.secret"),
-		Expect:  int(b.Int("peer.bootstrap.expect")),
+		Expect: int(b.Int("peer.bootstrap.expect")),
 	}
 	p.Accepted, p.SecretOptional = b.String("peer.secret.accepted"), !b.Bool("peer.secret.required")
 	p.Mixed = b.Bool("peer.security.protocol.mixed")
@@ -51,16 +49,9 @@ func (b *Broker) peer() error {
 		return &Invalid{Key: "peer.listeners", Reason: "A cluster member needs an address that the other nodes can reach: set peer.listeners=HOST:PORT"}
 	case p.Listener == "":
 		return nil
-	case p.Clients != "" && p.Secret == "":
-		return &Invalid{Key: "peer.client.secret", Reason: "Without peer.secret anyone who reaches peer.listeners can connect as a node: set peer.secret too"}
-	case p.Clients != "" && p.Clients == p.Secret:
-		return &Invalid{Key: "peer.client.secret", Reason: "It must differ from peer.secret, or applications could connect as nodes"}
-	case p.Clients != "" && p.Clients == p.Accepted:
-		return &Invalid{Key: "peer.secret.accepted",
-			Reason: "It must differ from peer.client.secret, or applications could connect as nodes"}
-	case p.SecretOptional && (p.Clients != "" || b.Rights != nil && elsewhere(p.Listener)):
+	case p.SecretOptional && b.Rights != nil && elsewhere(p.Listener):
 		return unhonoured("peer.secret.required", "peer.secret.required=false would let anyone bypass "+
-			"peer.client.secret and the authorizer: add those after peer.secret is required on all nodes")
+			"the authorizer: add it after peer.secret is required on all nodes")
 	case b.Rights != nil && p.Secret == "" && elsewhere(p.Listener):
 		return unhonoured("authorizer.class.name", "authorizer.class.name cannot be enforced: anyone who reaches peer.listeners can connect as a node and bypass ACLs; add peer.secret=SECRET, the same on all nodes")
 	case len(p.Join) == 0 && p.Expect > 1:

@@ -1,5 +1,8 @@
 package config
 
+const noPeerClients = "peer.listeners serves only brokers; connect native clients to a Kafka listener as a user, " +
+	"then remove the setting"
+
 // peerKeys concern the other nodes of the cluster. They are all ours: Kafka's brokers find each other by the voters of their controller.
 var peerKeys = []Key{
 	{Name: "peer.listeners", Type: String, Default: "", Valid: address, Enforced: true,
@@ -16,13 +19,12 @@ var peerKeys = []Key{
 		Doc: "Whether a node with a peer.secret refuses nodes without one; false only while the secret is introduced."},
 	{Name: "peer.security.protocol.mixed", Type: Boolean, Default: "false", Enforced: true,
 		Doc: "Whether peer.listeners accepts both TLS and plaintext, while peer.security.protocol is changed."},
-	{Name: "peer.client.secret", Type: Password, Null: true, Enforced: true,
-		Doc: "Secret that authenticates native applications (transport/native) on peer.listeners, the same on all nodes; it does not let them connect as nodes; if only peer.secret is set, applications are rejected."},
-	{Name: "peer.client.principal", Type: String, Default: "User:applications", Valid: principal, Enforced: true,
-		Doc: "Principal of applications that authenticate with peer.client.secret; its quotas apply, and its ACLs if an authorizer is set."},
+	{Name: "peer.client.secret", Type: Password, Null: true, Restricts: noPeerClients,
+		Doc: "Secret of native clients on peer.listeners."},
+	{Name: "peer.client.principal", Type: String, Null: true, Restricts: noPeerClients,
+		Doc: "Principal of native clients on peer.listeners."},
 	{Name: "native.clients.enable", Type: Boolean, Default: "true", Enforced: true,
-		Doc: "Whether native Go clients may use the Kafka listeners, where they authenticate like Kafka clients; " +
-			"it does not affect peer.listeners."},
+		Doc: "Whether native Go clients may use the Kafka listeners, where they authenticate like Kafka clients."},
 	{Name: "peer.join", Type: List, Default: "", Valid: addresses, Enforced: true,
 		Doc: "The peer.listeners addresses of any cluster nodes, as host:port separated by commas; a node with empty directories joins the cluster it finds there; afterwards they are used only for discovery."},
 	{Name: "peer.bootstrap.expect", Type: Int, Default: "0", Valid: atLeast(0), Enforced: true,

@@ -17,7 +17,6 @@ func tieredDev(t *testing.T, dir string) (string, func(...string) func() int, fu
 	start := func(flags ...string) func() int {
 		s, stop := startServer(t, append([]string{
 			"dev", "--data", dir, "--port", port, "--http-port", testkit.PortText(t),
-			"--native-port", testkit.PortText(t),
 			"--registry-port", testkit.PortText(t), "--console-port", testkit.PortText(t),
 		}, flags...)...)
 		s.waitFor(t, "Stop:")

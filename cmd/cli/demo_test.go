@@ -190,7 +190,7 @@ func TestDemoPrintsAddressesThatWork(t *testing.T) {
 	if _, errs, code := execute(t, printed(`Kafka +(.*)`), "topic alter orders -p 3"); code != 0 {
 		t.Fatal(errs)
 	}
-	if err := produceNatively(t, printed(`Native +(.*)`), "", testkit.Timeout); err != nil {
+	if err := produceNatively(t, printed(`Kafka +([^,]*)`)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -15,22 +13,11 @@ import (
 	"github.com/troupe-broker/troupe/transport/native"
 )
 
-// devNative starts dev and returns what its banner says after Native.
-func devNative(t *testing.T, flags string) string {
-	t.Helper()
-	port, httpPort := devPorts(t)
-	line := fmt.Sprintf("dev --port %d --http-port %d %s", port, httpPort, flags)
-	args := append(strings.Fields(line), "--data", t.TempDir())
-	s, _ := startServer(t, args...)
-	s.waitFor(t, "Stop:")
-	return regexp.MustCompile(`Native +(.*)`).FindStringSubmatch(s.String())[1]
-}
-
 // produceNatively writes to the first three partitions of the topic "orders".
-func produceNatively(t *testing.T, address, secret string, connect time.Duration) error {
-	ctx, cancel := context.WithTimeout(t.Context(), connect)
+func produceNatively(t *testing.T, address string) error {
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	c, err := native.Connect(ctx, native.Config{Addresses: []string{address}, Secret: secret})
+	c, err := native.Connect(ctx, native.Config{Addresses: []string{address}})
 	if err != nil {
 		return err
 	}
@@ -50,46 +37,25 @@ func produceNatively(t *testing.T, address, secret string, connect time.Duration
 
 func TestDevServesNativeClients(t *testing.T) {
 	t.Parallel()
-	nativePort := testkit.PortText(t)
 	const acls = "--topics orders:3 --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	for name, c := range map[string]struct {
-		flags, secret string
-		want          error
+		flags string
+		want  error
 	}{
-		"one node":    {flags: "--set num.partitions=3"},
-		"three nodes": {flags: "--nodes 3 --topics orders:3"},
-		"ACLs apply":  {acls + " --set peer.client.secret=s", "s", protocol.TopicAuthorizationFailed},
+		"one node":     {flags: "--set num.partitions=3"},
+		"three nodes":  {flags: "--nodes 3 --topics orders:3"},
+		"ACLs apply":   {acls, protocol.TopicAuthorizationFailed},
+		"a super user": {flags: acls + " --set super.users=User:ANONYMOUS"},
+		"disabled":     {"--set native.clients.enable=false", protocol.UnsupportedVersion},
 	} {
 		t.Run(name, func(t *testing.T) {
-			address := devNative(t, c.flags)
-			err := produceNatively(t, address, c.secret, time.Minute)
-			if !errors.Is(err, c.want) || !strings.HasPrefix(address, "127.0.0.1:") {
-				t.Fatalf("at %s: %v, want %v", address, err, c.want)
+			port, httpPort := devPorts(t)
+			args := strings.Fields(fmt.Sprintf("dev --port %d --http-port %d %s", port, httpPort, c.flags))
+			s, _ := startServer(t, append(args, "--data", t.TempDir())...)
+			s.waitFor(t, "Stop:")
+			if err := produceNatively(t, testkit.Loopback(port)); !errors.Is(err, c.want) {
+				t.Fatalf("got %v, want %v", err, c.want)
 			}
 		})
 	}
-	t.Run("the Kafka listener without a secret", func(t *testing.T) {
-		address := strings.Fields(devNative(t, acls+" --set super.users=User:ANONYMOUS"))[0]
-		if err := produceNatively(t, address, "", time.Minute); err != nil {
-			t.Fatal(address, err)
-		}
-	})
-	t.Run("off without a secret", func(t *testing.T) {
-		if got := devNative(t, acls+" --set native.clients.enable=false"); !strings.HasPrefix(got, "off: ") {
-			t.Fatal(got)
-		}
-	})
-	t.Run("fixed port and wrong secret", func(t *testing.T) {
-		address := devNative(t, "--native-port "+nativePort+" --topics orders:3 --set peer.client.secret=s")
-		if err := produceNatively(t, address, "", 300*time.Millisecond); err == nil ||
-			address != "127.0.0.1:"+nativePort {
-			t.Fatal(address, err)
-		}
-		second := strings.Fields("dev --port " + testkit.PortText(t) + " --http-port " + testkit.PortText(t) +
-			" --native-port " + nativePort + " --data")
-		_, errs, code := (&session{}).run("", append(second, t.TempDir()))
-		if code == 0 || !strings.Contains(errs, "cannot serve native clients") {
-			t.Fatalf("exit %d: %s", code, errs)
-		}
-	})
 }

@@ -2,7 +2,7 @@
 // in capitals, exactly once, whoever dies meanwhile. Several of it share the work, each under a name of its own; one that is started again under its
 // name ends what the one before it left open.
 //
-//	example -peers a:9095,b:9095 -from orders -to shouts -name shouter-1
+//	example -brokers a:9092,b:9092 -from orders -to shouts -name shouter-1
 package main
 
 import (
@@ -26,13 +26,13 @@ import (
 const wait = 30 * time.Second
 
 func main() {
-	peers := flag.String("peers", "localhost:9095", "peer.listeners of one or more nodes, host:port with commas between")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap addresses, host:port separated by commas")
 	from, to := flag.String("from", "orders", "topic to read"), flag.String("to", "shouts", "topic to write to")
 	name := flag.String("name", "shouter-1", "of this one among those that share the work: its transactional.id")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, native.Config{Addresses: strings.Split(*peers, ","), Secret: os.Getenv("PEER_CLIENT_SECRET")}, *from, *to, *name); err != nil {
+	if err := run(ctx, native.Config{Addresses: strings.Split(*brokers, ",")}, *from, *to, *name); err != nil {
 		fmt.Fprintln(os.Stderr, "example:", err)
 		os.Exit(1)
 	}

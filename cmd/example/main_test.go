@@ -20,13 +20,12 @@ func TestTheExampleCopiesWhateverNodeDies(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set("peer.secret", "s"), troupetest.Set("peer.client.secret", "app"))
+	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	cluster.CreateTopic("orders", 3)
 	cluster.CreateTopic("shouts", 3)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	program := exec.CommandContext(ctx, binary, "-peers", strings.Join(cluster.Peers(), ","))
-	program.Env = []string{"PEER_CLIENT_SECRET=app"}
+	program := exec.CommandContext(ctx, binary, "-brokers", strings.Join(cluster.Bootstrap(), ","))
 	var said strings.Builder
 	program.Stdout, program.Stderr = &said, &said
 	if err := program.Start(); err != nil {

@@ -151,7 +151,7 @@ type Node struct {
 	ready  atomic.Bool
 	failed atomic.Pointer[error] // why the node cannot go on
 
-	applications applicationPort
+	applications applications
 	certificates certificates
 	overrides    *overrides
 	unwatch      context.CancelFunc // of the certificates; nil before they are watched

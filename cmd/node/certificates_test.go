@@ -26,7 +26,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/transport/native"
 	"github.com/troupe-broker/troupe/transport/ssl"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
@@ -212,8 +211,8 @@ func TestANodeWithoutACertificateDoesNotStart(t *testing.T) {
 	}
 }
 
-// Nodes that show each other certificates are a cluster, and one that speaks plaintext, or has a certificate of another authority, is none of it. An
-// application made of actors comes the same way, and metrics by https.
+// Nodes that show each other certificates are a cluster, and one that speaks plaintext, or has a certificate of another authority, is none of it.
+// Metrics come by https.
 func TestNodesMeetByTLS(t *testing.T) {
 	t.Parallel()
 	ca, foreign := ssltest.Authority(t, "ca"), ssltest.Authority(t, "foreign")
@@ -269,15 +268,6 @@ func TestNodesMeetByTLS(t *testing.T) {
 	defer answer.Body.Close()
 	if text, err := io.ReadAll(answer.Body); err != nil || !strings.Contains(string(text), `troupe_certificate_expiry_timestamp_seconds{listener="PEER"}`) {
 		t.Errorf("%v: %s", err, text)
-	}
-
-	application, err := native.Connect(ctx, native.Config{Addresses: []string{at(peer, 1)},
-		TLS: &tls.Config{RootCAs: ssltest.Pool(ca), Certificates: []tls.Certificate{ca.Sign(t, "app").TLS()}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := application.Close(ctx); err != nil {
-		t.Error(err)
 	}
 
 	for what, c := range map[string]struct {

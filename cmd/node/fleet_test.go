@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/simulations/sim"
+	"github.com/troupe-broker/troupe/transport/peer/peertest"
 	"github.com/troupe-broker/troupe/transport/schemaregistry/store"
 )
 
@@ -96,6 +97,9 @@ func (s *ship) boot(expect int) {
 			if c.Cluster = found; err == nil {
 				s.node, err = Build(e, c)
 			}
+			if err == nil {
+				err = s.serveClients(e.Net)
+			}
 			s.failed = err
 		}
 		if stop == nil {
@@ -104,6 +108,15 @@ func (s *ship) boot(expect int) {
 		}
 		p.After(0, func() { stop(); build() })
 	})
+}
+
+// serveClients accepts native clients at peertest.Address.
+func (s *ship) serveClients(net env.Net) error {
+	serve, err := s.node.ServeSwitched()
+	if err != nil {
+		return err
+	}
+	return peertest.Listen(net, s.Name, func(id protocol.NodeID) string { return fmt.Sprint("n", id) }, serve)
 }
 
 func (s *ship) wrapped(open func(string) (env.FS, error)) func(string) (env.FS, error) {

@@ -24,13 +24,15 @@ func FuzzApplications(f *testing.F) {
 			"TakeProducerID", "FollowRoutes",
 		}, name)
 	})
+	login := &peer.Login{Principal: "User:app", Advertised: func(protocol.NodeID) string { return "" }}
 	for _, names := range applicationSeeds {
 		f.Add(fuzztest.Seed(kinds, names), []byte("text"))
 	}
 	ofANode.Run(f, func(t *testing.T, input, text []byte) {
 		v := newVictim(t, input, text, kinds)
 		v.play(func(msg any) func() bool {
-			return v.ask(v.node.links.outside, &peer.FromApplication{Question: v.carried(msg).(peer.Question)})
+			request := &peer.FromApplication{Question: v.carried(msg).(peer.Question), Login: login}
+			return v.ask(v.node.applications.router, request)
 		})
 	})
 }

@@ -59,7 +59,7 @@ func newVictim(t *testing.T, input, text []byte, kinds []fuzztest.Kind, more ...
 		"offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1", "cluster.max.partitions", "20",
 		"group.initial.rebalance.delay.ms", "0", "group.streams.initial.rebalance.delay.ms", "0",
 		"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found", "true",
-		"peer.secret", "that of the nodes, long enough", "peer.client.secret", "that of applications, long enough", "peer.client.principal", "User:app",
+		"peer.secret", "that of the nodes, long enough",
 		"delegation.token.secret.key", "that of tokens", "audit.dir", "/audit",
 	)
 	v.more, v.loggers, v.errors = append(v.more, more...), NewLoggers("INFO"), &strings.Builder{}

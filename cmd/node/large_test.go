@@ -63,7 +63,7 @@ func TestTheLastCommitOfManyPartitionsComesBeforeTheGoodbye(t *testing.T) {
 	}
 	app := f.world.NewHost("app")
 	p, ready := app.Boot(), false
-	c, err := native.Join(native.Config{Addresses: []string{"n1:9"}, Env: p.Env(), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure}, func() { ready = true })
+	c, err := native.Join(native.Config{Addresses: []string{"n1:9092"}, Env: p.Env(), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure}, func() { ready = true })
 	if err != nil {
 		t.Fatal(err)
 	}

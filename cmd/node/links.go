@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,12 +14,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
-	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/native"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
@@ -40,7 +41,6 @@ type links struct {
 	linked  atomic.Pointer[map[protocol.NodeID]linkedNode]
 	keeper  actors.PID
 	clients actors.PID // the router of native ones in other nodes
-	outside actors.PID // and that of those in other processes, who may keep theirs as busy as they like
 
 	replication partition.Replication
 	hints       membership.Hints // nil before listen, as is peer
@@ -69,12 +69,7 @@ func newLinks(n *Node) (l *links, err error) {
 	if err != nil {
 		return nil, err
 	}
-	rackAware := n.settings.String("replica.selector.class") == config.RackAwareSelector
-	terms := n.applicationTerms()
-	if l.clients, err = n.system.Spawn(native.NewRouter("clients", (*routes)(n), rackAware, terms)); err != nil {
-		return nil, err
-	}
-	if l.outside, err = n.spawnApplicationRouter("applications", terms); err != nil {
+	if l.clients, err = n.spawnNativeRouter("clients", (*routes)(n)); err != nil {
 		return nil, err
 	}
 	if l.replication.Puller, err = n.system.Spawn(partition.NewPuller(partition.PullerConfig{
@@ -117,10 +112,10 @@ func (n *Node) link(coordinators, monitor actors.PID) error {
 		routers[protocol.BackupsRouter] = n.backups.Service.Router()
 	}
 	l.peer, err = peer.Listen(n.system, peer.Config{
-		Self: n.self, Secret: p.Secret, Clients: p.Clients, Address: p.Listener, Net: n.env.Net, Table: protocol.Table(), Metrics: &l.metrics, Subscriber: l.keeper,
-		Routers:      routers,
-		Accepted:     acceptedSecrets(p),
-		Applications: l.outside, Door: door{n, kafka.NewDoor(n.server, n.bounds.admission, n.bounds.memory)},
+		Self: n.self, Secret: p.Secret, Address: p.Listener, Net: n.env.Net, Table: protocol.Table(), Metrics: &l.metrics, Subscriber: l.keeper,
+		Routers:  routers,
+		Accepted: acceptedSecrets(p),
+		Unproved: n.auditWrongSecret,
 	})
 	if err != nil {
 		return err
@@ -135,6 +130,14 @@ func (n *Node) link(coordinators, monitor actors.PID) error {
 		l.peer.Seek(address)
 	}
 	return nil
+}
+
+// auditWrongSecret implements peer.Config.Unproved.
+func (n *Node) auditWrongSecret(from netip.Addr) {
+	if sink := n.audit.sink; sink != nil {
+		login := audit.Login{Mechanism: "secret", Address: from.String(), Listener: "peer", Failure: "another secret"}
+		sink(login.Entry(n.env.Clock.Now()))
+	}
 }
 
 // acceptedSecrets returns peer.Config.Accepted.
@@ -161,7 +164,6 @@ func (l *links) follow(img *image.Image, delta image.Delta) {
 	if l != nil {
 		l.system.Send(l.keeper, followNodes{img})
 		l.system.Send(l.clients, native.ImageChanged{Image: img, Delta: delta})
-		l.system.Send(l.outside, native.ImageChanged{Image: img, Delta: delta})
 	}
 }
 

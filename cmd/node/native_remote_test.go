@@ -21,7 +21,7 @@ func TestClientsFollowTheCluster(t *testing.T) {
 	f.world.RunFor(2 * time.Second) // until all three vote
 	p, ready := f.world.NewHost("app").Boot(), false
 	c, err := native.Join(native.Config{
-		Addresses: []string{"nowhere:9", "n2:9"}, Env: p.Env(), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure,
+		Addresses: []string{"nowhere:9", "n2:9092"}, Env: p.Env(), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure,
 	}, func() { ready = true })
 	if err != nil {
 		t.Fatal(err)

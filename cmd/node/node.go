@@ -162,7 +162,7 @@ func (n *Node) serve(ctx context.Context, ready <-chan struct{}) error {
 	if err := n.serveServices(ctx); err != nil {
 		return err
 	}
-	native, err := n.serveSwitched()
+	native, err := n.ServeSwitched()
 	if err != nil {
 		return err
 	}
@@ -322,7 +322,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 		errs = append(errs, fmt.Errorf("closing logs: %w", context.Cause(ctx)))
 	}
-	errs = append(errs, n.audit.stop(ctx), n.applications.close(), n.links.close(), n.system.Shutdown(ctx))
+	errs = append(errs, n.audit.stop(ctx), n.links.close(), n.system.Shutdown(ctx))
 	if n.httpd != nil {
 		errs = append(errs, n.closeHTTP(ctx))
 	}
@@ -341,7 +341,7 @@ func (n *Node) Kill() error {
 	}
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
-	errs := []error{n.closeKafka(now), n.applications.close(), n.links.close()}
+	errs := []error{n.closeKafka(now), n.links.close()}
 	if n.httpd != nil {
 		errs = append(errs, n.closeHTTP(now))
 	}

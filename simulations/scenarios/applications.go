@@ -3,10 +3,13 @@ package scenarios
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/simulations/sim"
 	"github.com/troupe-broker/troupe/simulations/workload"
+	"github.com/troupe-broker/troupe/transport/peer/peertest"
 )
 
 // Applications is Cluster, of three nodes, with programs made of actors as its clients (transport/native), which die, stand still and are cut off like nodes.
@@ -40,14 +43,31 @@ func (r *run) startApplications() {
 	for i := range r.plan.Clients.Applications {
 		host := r.world.NewHost(fmt.Sprint("application-", i+1))
 		r.programs = append(r.programs, host)
-		r.coordinated = append(r.coordinated, workload.StartApplication(r.stage, host, r.peers()))
+		r.coordinated = append(r.coordinated, workload.StartApplication(r.stage, host, r.bootstrap()))
 	}
 }
 
-// peers are where programs find the nodes.
-func (r *run) peers() (out []string) {
+// serveClients accepts native clients.
+func (l *life) serveClients() error {
+	serve, err := l.broker.ServeSwitched()
+	if err != nil {
+		return err
+	}
+	hostOf := func(id protocol.NodeID) string {
+		n, ok := l.broker.Images().Load().Node(id)
+		if !ok {
+			return ""
+		}
+		host, _, _ := strings.Cut(n.Peer, ":")
+		return host
+	}
+	return peertest.Listen(l.process.Env().Net, l.node.host.Name, hostOf, serve)
+}
+
+// bootstrap returns the addresses at which programs find the nodes.
+func (r *run) bootstrap() (out []string) {
 	for _, n := range r.nodes {
-		out = append(out, n.host.Name+":9")
+		out = append(out, peertest.Address(n.host.Name))
 	}
 	return out
 }

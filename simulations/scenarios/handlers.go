@@ -29,7 +29,7 @@ func failingHandlers(seed uint64, trace io.Writer) *Result {
 	invariant.Reset()
 
 	o.prepareHandlers(plan)
-	w := handlers.Start(r.world, plan, r.peers(), r.seen)
+	w := handlers.Start(r.world, plan, r.bootstrap(), r.seen)
 	r.programs = w.Hosts
 	nemesis := r.unleash()
 	o.sleep(plan.Span)

@@ -81,6 +81,9 @@ func (l *life) build(c broker.Config, err error) {
 	if err == nil {
 		l.broker, err = broker.Build(l.process.Env(), c)
 	}
+	if err == nil && c.Settings.Peer.Listener != "" {
+		err = l.serveClients()
+	}
 	if err != nil {
 		l.failed(err)
 		return

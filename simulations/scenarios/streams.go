@@ -40,7 +40,7 @@ func (r *run) prepare() bool {
 	if r.plan.Clients.Performers == 0 {
 		return true
 	}
-	r.audience = workload.StartAudience(r.stage, r.world.NewHost("audience"), r.peers())
+	r.audience = workload.StartAudience(r.stage, r.world.NewHost("audience"), r.bootstrap())
 	if !r.until(setupMax, r.audience.Ready) {
 		r.world.Fail("setup: the topics of the streams application are not ready after %v", setupMax)
 	}

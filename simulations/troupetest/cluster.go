@@ -215,7 +215,7 @@ func (c *Cluster) Bootstrap() (out []string) {
 	return out
 }
 
-// Peers are the addresses for other nodes and native clients, likewise.
+// Peers are the addresses for other nodes, likewise.
 func (c *Cluster) Peers() (out []string) {
 	for i := range c.nodes {
 		out = append(out, c.peer(i))

@@ -49,7 +49,7 @@ func TestNoGoroutineOutlivesAClientClosedWithACancelledContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := troupetest.Start(t, troupetest.InMemory())
 		ctx, cancel := context.WithCancel(t.Context())
-		client, err := native.Connect(ctx, native.Config{Addresses: cluster.Peers(), Env: cluster.Env()})
+		client, err := native.Connect(ctx, native.Config{Addresses: cluster.Bootstrap(), Env: cluster.Env()})
 		cancel()
 		if err != nil {
 			t.Fatal(err)

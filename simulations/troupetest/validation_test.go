@@ -107,7 +107,7 @@ func TestSchemaValidationCoversEveryProducer(t *testing.T) {
 		for node := 1; node <= 3; node++ {
 			check(cluster.Node(node).System(), cluster.Node(node).Client())
 		}
-		application, err := native.Connect(ctx, native.Config{Addresses: cluster.Peers(), Env: cluster.Env()})
+		application, err := native.Connect(ctx, native.Config{Addresses: cluster.Bootstrap(), Env: cluster.Env()})
 		noError(t, err)
 		check(application.System(), application.Routes())
 		noError(t, application.Close(ctx))

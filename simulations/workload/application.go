@@ -37,7 +37,7 @@ type applications struct {
 // actorGroup is the group of the actors that read. Those that copy are in copierGroup.
 const actorGroup = "actors"
 
-// StartApplication begins a program on a machine, which finds the nodes at the addresses of their peer.listeners.
+// StartApplication begins a program on a machine, which finds the nodes at their addresses for clients.
 func StartApplication(s *Stage, host *sim.Host, peers []string) *Application {
 	if s.applications == nil {
 		s.applications = &applications{done: map[string]map[protocol.TopicPartition]int64{copierGroup: {}, actorGroup: {}}, committed: s.env.Rand("actors").IntN(2) == 0}

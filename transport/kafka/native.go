@@ -18,7 +18,7 @@ const nativeReadBuffer = 32 << 10
 
 var errNativeDisabled = &peer.EndError{
 	End:    peer.EndedVersion,
-	Reason: "this listener serves only the Kafka protocol (native.clients.enable=false): use peer.listeners",
+	Reason: "this listener serves only the Kafka protocol (native.clients.enable=false)",
 }
 
 // switches reports whether the client begins the native protocol. It may do so in place of its first request after

@@ -14,26 +14,22 @@ import (
 // caller is the application that a message came from. nil stands for an actor of a node, which is held to nothing.
 type caller struct {
 	*Terms
-	address  netip.Addr
-	listener string
-	clientID string   // empty if the client has named none
-	groups   []string // of the principal, from its token
-	limited  bool     // it came by a Kafka listener: see limits.go
+	address    netip.Addr
+	listener   string
+	clientID   string                       // empty if the client has named none
+	groups     []string                     // of the principal, from its token
+	principal  string                       // type:name
+	advertised func(protocol.NodeID) string // see peer.Login
 }
 
-// noAddress is the address of a node that lacks the client's listener. An empty one would stand for peer.listeners.
+// noAddress is the address of a node that lacks the client's listener.
 const noAddress = "-"
 
 func newCaller(terms *Terms, m *peer.FromApplication) *caller {
-	c := &caller{Terms: terms, address: m.Address, listener: Listener, clientID: m.ClientID}
-	if login := m.Login; login != nil {
-		c.limited = true
-		own := *terms
-		own.Principal = login.Principal
-		own.Address = func(id protocol.NodeID) string { return cmp.Or(login.Advertised(id), noAddress) }
-		c.Terms, c.listener, c.groups = &own, login.Listener, login.Groups
+	return &caller{
+		Terms: terms, address: m.Address, listener: m.Login.Listener, clientID: m.ClientID, groups: m.Login.Groups,
+		principal: m.Login.Principal, advertised: m.Login.Advertised,
 	}
-	return c
 }
 
 // requester is the caller as logs and the controller know it.
@@ -41,7 +37,7 @@ func (c *caller) requester() protocol.Requester {
 	by := protocol.Requester{Client: "an application"}
 	if c != nil {
 		by.Client = cmp.Or(c.clientID, by.Client)
-		by.Principal = c.Principal
+		by.Principal = c.principal
 		if c.address.IsValid() {
 			by.Address = c.address.String()
 		}
@@ -51,7 +47,7 @@ func (c *caller) requester() protocol.Requester {
 
 // decide decides. Applications delete no topics and ask for no epochs, so to create one is their only deed.
 func (c *caller) decide(img *image.Image, want acl.Action) acl.Verdict {
-	by := acl.Client{Principal: c.Principal, Address: c.address, Groups: acl.NewGroups(c.groups)}
+	by := acl.Client{Principal: c.principal, Address: c.address, Groups: acl.NewGroups(c.groups)}
 	if want.Operation == protocol.ACLIdempotentWrite && c.Policy.MayHaveProducerID(img.ACLs(), by) {
 		return acl.Verdict{Allowed: true}
 	}
@@ -66,5 +62,5 @@ func (c *caller) limit(key protocol.QuotaKey) (quota.Limit, bool) {
 	if c == nil {
 		return quota.Limit{}, false
 	}
-	return c.Image().Quotas().Of(key, c.Principal, c.clientID)
+	return c.Image().Quotas().Of(key, c.principal, c.clientID)
 }

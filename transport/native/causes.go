@@ -14,9 +14,9 @@ var (
 	errCannotConnect = errors.New("cannot connect")
 	errTLSPort       = foreign("this port requires TLS: set Config.TLS")
 	errPlaintextPort = foreign("this port does not use TLS: remove Config.TLS, or use a TLS listener")
-	errPeerPort      = foreign("this port has no SASL: with Config.SASL, use the address of a Kafka listener")
+	errPeerPort      = foreign("this port is for brokers: use the address of a Kafka listener")
 	errKafkaOnly     = permanent(peer.EndedVersion, "this listener has no native protocol: it is Apache Kafka, "+
-		"or an older troupe, which serves native clients only on peer.listeners", protocol.UnsupportedVersion)
+		"or an older troupe", protocol.UnsupportedVersion)
 )
 
 func foreign(reason string) error { return &peer.EndError{End: peer.EndedForeign, Reason: reason} }

@@ -23,11 +23,9 @@ import (
 
 // Config says which cluster to be a client of.
 type Config struct {
-	// Addresses has host:port of one broker or more, from which the client finds the others: the bootstrap addresses of
-	// a Kafka listener, or else addresses of peer.listeners.
+	// Addresses has the bootstrap addresses (host:port) of a Kafka listener, from which the client finds all brokers.
 	Addresses []string
-	Secret    string // peer.client.secret of the nodes; not for a Kafka listener
-	// SASL authenticates on a Kafka listener, with a mechanism from franz-go's pkg/sasl: scram, oauth or plain. It is
+	// SASL authenticates the client with a mechanism from franz-go's pkg/sasl: scram, oauth or plain. It is
 	// used concurrently, for every connection and re-authentication, so a token callback should cache its token.
 	SASL sasl.Mechanism
 	// TLS is for ports with TLS, and has the client certificate for mTLS. Package ssl makes it of Kafka's settings.
@@ -61,7 +59,7 @@ type Client struct {
 // Connect makes a client and waits until it knows the cluster. It retries network errors until ctx ends, but returns a
 // permanent error as soon as every address has failed. Such an error wraps:
 //
-//   - protocol.SaslAuthenticationFailed for a wrong or missing password, token or secret;
+//   - protocol.SaslAuthenticationFailed for a wrong or missing password or token;
 //   - protocol.UnsupportedSaslMechanism, or protocol.IllegalSaslState if the listener has no SASL;
 //   - protocol.UnsupportedVersion if the listener does not serve native clients;
 //   - the error of crypto/tls, or that of the SASL callback.
@@ -99,9 +97,6 @@ const clientIDMax = 1024
 
 // complete validates the configuration and fills in its defaults.
 func (c *Config) complete() error {
-	if c.SASL != nil && c.Secret != "" {
-		return errors.New("set either Config.SASL, for a Kafka listener, or Config.Secret, for peer.listeners")
-	}
 	if len(c.ClientID) > clientIDMax {
 		return fmt.Errorf("the client ID has %d bytes; the limit is %d", len(c.ClientID), clientIDMax)
 	}
@@ -146,7 +141,7 @@ func join(c Config, ready func(), fail func(error)) (*Client, error) {
 	}})
 	if err == nil {
 		out.links, err = peer.Listen(out.system, peer.Config{
-			Self: self, Secret: c.Secret, Net: c.Env.Net, Table: protocol.Table(), Subscriber: follower, Metrics: &out.metrics,
+			Self: self, Net: c.Env.Net, Table: protocol.Table(), Subscriber: follower, Metrics: &out.metrics,
 		})
 	}
 	if err != nil {

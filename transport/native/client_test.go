@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/sasl"
+
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -71,7 +73,15 @@ func (r *reader) await(ctx context.Context, t *testing.T, n int) {
 
 func connect(ctx context.Context, t *testing.T, cluster *troupetest.Cluster) *native.Client {
 	t.Helper()
-	c, err := native.Connect(ctx, native.Config{Addresses: cluster.Peers(), OnFailure: func(f actors.Failure) { t.Errorf("%v\n%s", f.Error(), f.Stack) }})
+	return connectAs(ctx, t, cluster, nil)
+}
+
+func connectAs(ctx context.Context, t *testing.T, cluster *troupetest.Cluster, user sasl.Mechanism) *native.Client {
+	t.Helper()
+	c, err := native.Connect(ctx, native.Config{
+		Addresses: cluster.Bootstrap(), SASL: user,
+		OnFailure: func(f actors.Failure) { t.Errorf("%v\n%s", f.Error(), f.Stack) },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +176,7 @@ func TestAConsumerReadsInItsRack(t *testing.T) {
 	near := leader%3 + 1
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	c, err := native.Connect(ctx, native.Config{Addresses: cluster.Peers(), Rack: fmt.Sprint(near)})
+	c, err := native.Connect(ctx, native.Config{Addresses: cluster.Bootstrap(), Rack: fmt.Sprint(near)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,23 +220,4 @@ func TestActorsInANodeReachTheOthers(t *testing.T) {
 		Routes: n.Client(), Group: "g", Topics: []string{"t"}, Members: []actors.PID{spawn(t, n.System(), actors.Spec{New: func() actors.Actor { return r }})},
 	}))
 	r.await(ctx, t, 100)
-}
-
-func TestWithoutTheSecretThereIsNoClient(t *testing.T) {
-	t.Parallel()
-	cluster := troupetest.Start(t, troupetest.Set("peer.secret", "nodes"), troupetest.Set("peer.client.secret", "right"))
-	for _, secret := range []string{"wrong", "nodes"} {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if _, err := native.Connect(ctx, native.Config{Addresses: cluster.Peers(), Secret: secret}); err == nil || !strings.Contains(err.Error(), "peer.client.secret") {
-			t.Errorf("%v", err)
-		}
-	}
-	c, err := native.Connect(t.Context(), native.Config{Addresses: cluster.Peers(), Secret: "right"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Close(t.Context()); err != nil {
-		t.Error(err)
-	}
 }

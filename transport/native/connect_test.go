@@ -60,7 +60,6 @@ func TestAPermanentErrorFailsConnectWithItsCause(t *testing.T) {
 	off := troupetest.Start(t, troupetest.Set("native.clients.enable", "false"), troupetest.Set("http.listener", web))
 	alice, failed, noToken := password("alice", "secret"), protocol.SaslAuthenticationFailed, errors.New("no token")
 	broken := oauth.Oauth(func(context.Context) (oauth.Auth, error) { return oauth.Auth{}, noToken })
-	secret := func(c native.Config) native.Config { c.Secret = "s"; return c }
 	old := func(address string) string { return forward(t, testkit.Address(t), address, true) }
 	for i, c := range []struct {
 		config native.Config
@@ -80,14 +79,10 @@ func TestAPermanentErrorFailsConnectWithItsCause(t *testing.T) {
 		{at(s.secure, alice, nil), "set Config.TLS", nil},
 		{at(s.sasl, alice, s.tls()), "does not use TLS", nil},
 		{at(off.Peers()[0], nil, s.tls()), "does not use TLS", nil},
-		{at(off.Peers()[0], alice, nil), "address of a Kafka listener", nil},
 		{at(off.Bootstrap()[0], nil, nil), "native.clients.enable", protocol.UnsupportedVersion},
 		{at(web, nil, nil), "not a listener of troupe", nil},
 		{at(old(s.open), nil, nil), "Apache Kafka", protocol.UnsupportedVersion},
 		{at(old(s.sasl), alice, nil), "Apache Kafka", protocol.UnsupportedVersion},
-		{secret(at(off.Peers()[0], nil, nil)), "secret is wrong", failed},
-		{secret(at(s.open, nil, nil)), "no shared secret", failed},
-		{secret(at(s.sasl, alice, nil)), "either", nil},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		_, err := native.Connect(ctx, c.config)
@@ -98,23 +93,8 @@ func TestAPermanentErrorFailsConnectWithItsCause(t *testing.T) {
 		cancel()
 	}
 	oneWrong := at(off.Bootstrap()[0], nil, nil)
-	oneWrong.Addresses = append(oneWrong.Addresses, off.Peers()...)
-	joined(t, off, oneWrong)
-}
-
-// A node that still looks for its cluster rejects even the right secret, in the same words as this one.
-func TestANodeThatAcceptsNoApplicationsIsRetried(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := troupetest.Start(t, troupetest.InMemory(), troupetest.Set("peer.secret", "nodes"))
-		c := at(cluster.Peers()[0], nil, nil)
-		c.Env, c.Secret = cluster.Env(), "right"
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		_, err := native.Connect(ctx, c)
-		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "peer.client.secret") {
-			t.Fatal(err)
-		}
-	})
+	oneWrong.Addresses = append(oneWrong.Addresses, s.open)
+	joined(t, s.cluster, oneWrong)
 }
 
 func TestAConnectionLimitOfTheListenerAppliesAndIsRetried(t *testing.T) {
@@ -148,8 +128,7 @@ func TestTheAdvertisedAddressIsUsedAndWarnedOfByDefault(t *testing.T) {
 
 func TestOneBootstrapAddressLeadsToAllBrokersAndAnOutageIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := troupetest.Start(t, troupetest.InMemory(), troupetest.Nodes(3),
-			troupetest.Set("peer.secret", "keeps clients off peer.listeners"))
+		cluster := troupetest.Start(t, troupetest.InMemory(), troupetest.Nodes(3))
 		cluster.CreateTopic("t", 6)
 		events, warned := make(chan error, 100), make(chan struct{}, 100)
 		log := listener{"broker 1, advertised at", func() { warned <- struct{}{} }}
@@ -180,16 +159,14 @@ func TestOneBootstrapAddressLeadsToAllBrokersAndAnOutageIsReported(t *testing.T)
 	})
 }
 
-func TestAutoCreationFollowsTheSettingOnlyOnKafkaListeners(t *testing.T) {
+func TestAutoCreationFollowsTheSetting(t *testing.T) {
 	for setting, want := range map[string]bool{"true": true, "false": false} {
 		cluster := troupetest.Start(t, troupetest.Set("auto.create.topics.enable", setting))
-		for topic, addresses := range map[string][]string{"a": cluster.Bootstrap(), "b": cluster.Peers()} {
-			created := joined(t, cluster, at(addresses[0], nil, nil)).router(&protocol.CreateTopics{
-				Auto: true, Topics: []protocol.NewTopic{{Name: topic, Partitions: -1, ReplicationFactor: -1}},
-			}).(*protocol.TopicsCreated)
-			if created.Topics[0].Failed() == (want && topic == "a") {
-				t.Errorf("%s with %s: %+v", topic, setting, created)
-			}
+		created := joined(t, cluster, at(cluster.Bootstrap()[0], nil, nil)).router(&protocol.CreateTopics{
+			Auto: true, Topics: []protocol.NewTopic{{Name: "a", Partitions: -1, ReplicationFactor: -1}},
+		}).(*protocol.TopicsCreated)
+		if created.Topics[0].Failed() == want {
+			t.Errorf("with %s: %+v", setting, created)
 		}
 	}
 }

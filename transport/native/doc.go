@@ -22,8 +22,7 @@
 //
 // On a Kafka listener a client authenticates like any other, by Config.SASL or a certificate in Config.TLS, and then
 // switches the connection to the native protocol. It has the ACLs and quotas of that principal, and uses the listener's
-// advertised addresses. On peer.listeners all clients share peer.client.secret and peer.client.principal; that secret
-// lets no client act as a node. On either port its connections and memory count among those of Kafka's clients.
+// advertised addresses. Its connections and memory count among those of Kafka's clients.
 //
 // With Config.Rack its consumers read from followers in their rack, which a node names with the leaders (KIP-392).
 //

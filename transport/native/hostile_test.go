@@ -22,6 +22,12 @@ import (
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
+// topicID is that of the topic t.
+func (a *application) topicID() protocol.TopicID {
+	t, _ := a.cluster.Node(1).Client().Topic("t")
+	return t.ID
+}
+
 // commit asks until the coordinator is there.
 func (a *application) commit(m protocol.CommitOffsets) []protocol.Code {
 	for {
@@ -34,14 +40,14 @@ func (a *application) commit(m protocol.CommitOffsets) []protocol.Code {
 }
 
 func TestCommitsOfApplicationsAreCheckedLikeOthers(t *testing.T) {
-	a := newApplication(t, troupetest.Set("super.users", "User:ANONYMOUS"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
+	a := newApplication(t, troupetest.Set("super.users", "User:admin"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
 	rule := kadm.NewACLs().Allow("User:applications").AllowHosts().Topics("t", "none").Groups("g").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
 	if r, err := kadm.NewClient(a.kafka).CreateACLs(a.ctx, rule); err != nil || r[0].Err != nil {
 		t.Fatal(r, err)
 	}
 	m := protocol.CommitOffsets{
 		Member: protocol.Member{GroupID: "g"}, Generation: -1, ProducerID: protocol.NoProducerID, ProducerEpoch: -1, Retention: -1,
-		Offsets: []protocol.CommitOffset{{Topic: "t"}, {Topic: "t", Partition: 1 << 30}, {Topic: "none"}},
+		Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID()}, {Topic: "t", Partition: 1 << 30}, {Topic: "none"}},
 	}
 	if got := a.commit(m); !reflect.DeepEqual(got, []protocol.Code{protocol.None, protocol.UnknownTopicOrPartition, protocol.UnknownTopicOrPartition}) {
 		t.Errorf("a group would keep positions without end, in partitions that there are not: %v", got)
@@ -55,7 +61,7 @@ func TestCommitsOfApplicationsAreCheckedLikeOthers(t *testing.T) {
 func TestAnAnswerDoesNotGrowByNamingAPartitionOften(t *testing.T) {
 	a := newApplication(t)
 	group, note := protocol.Member{GroupID: "g"}, strings.Repeat("n", 4096)
-	a.commit(protocol.CommitOffsets{Member: group, Generation: -1, ProducerID: protocol.NoProducerID, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t", Metadata: note}}})
+	a.commit(protocol.CommitOffsets{Member: group, Generation: -1, ProducerID: protocol.NoProducerID, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID(), Metadata: note}}})
 	rows := a.router(&protocol.FetchOffsets{Member: group, Generation: -1, Wanted: slices.Repeat([]protocol.WantedOffset{{Topic: "t"}}, 1000)}).(*protocol.OffsetsFetched).Offsets
 	told := 0
 	for _, row := range rows {
@@ -109,7 +115,7 @@ func (n nonsense) fill(v reflect.Value) {
 // and they can read what they wrote. STRANGERS=1 says fifty times as much.
 func TestNonsenseOfAnApplicationEndsNoActor(t *testing.T) {
 	a := newApplication(t, troupetest.Set("offsets.topic.num.partitions", "1"), troupetest.Set("transaction.state.log.num.partitions", "1"))
-	commit := protocol.CommitOffsets{Member: protocol.Member{GroupID: "g"}, Generation: -1, ProducerID: -1, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t"}}}
+	commit := protocol.CommitOffsets{Member: protocol.Member{GroupID: "g"}, Generation: -1, ProducerID: -1, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID()}}}
 	loaded := func() {
 		if got := a.commit(commit); got[0] != protocol.None {
 			t.Fatal(got)
@@ -146,7 +152,7 @@ func TestNonsenseOfAnApplicationEndsNoActor(t *testing.T) {
 	a.cluster.Stop(1)
 	a.cluster.Restart(1)
 	_ = a.client.Close(ctx)
-	a.client = connect(ctx, t, a.cluster)
+	a.client = connectAs(ctx, t, a.cluster, applicationUser)
 	loaded()
 }
 

@@ -63,7 +63,7 @@ func (r *router) loadOf(now time.Duration, by *caller) *clientLoad {
 		r.forgetAt = now + time.Minute
 		maps.DeleteFunc(r.loads, func(_ clientKey, l *clientLoad) bool { return l.reads == 0 && l.paidAt < now })
 	}
-	key := clientKey{by.Principal, by.address}
+	key := clientKey{by.principal, by.address}
 	if r.loads[key] == nil {
 		r.loads[key] = &clientLoad{}
 	}
@@ -88,7 +88,7 @@ func (r *router) overLimit(ctx *actors.Context, m peer.Question, by *caller) boo
 
 // charge counts the router's time since began.
 func (r *router) charge(ctx *actors.Context, by *caller, began time.Duration) {
-	if by != nil && by.limited {
+	if by != nil {
 		now := ctx.System().Clock().Mono()
 		r.loadOf(now, by).charge(now, now-began)
 		by.use(ctx, protocol.QuotaRequests, 100*(now-began).Seconds())

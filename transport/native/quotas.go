@@ -62,7 +62,7 @@ func (r *router) fetch(ctx *actors.Context, m *protocol.FetchRecords, by *caller
 
 // fetchRoom returns how many of the wanted bytes the caller's fetch quota allows now.
 func (c *caller) fetchRoom(ctx *actors.Context, wanted int) int {
-	if c != nil && c.limited && c.Traffic != nil {
+	if c != nil && c.Traffic != nil {
 		wanted = min(wanted, c.Traffic.FetchMax())
 	}
 	of, bounded := c.limit(protocol.QuotaFetch)

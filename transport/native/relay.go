@@ -38,7 +38,7 @@ func (r *router) relay(ctx *actors.Context, to actors.PID, m actors.Command, hea
 	if _, fetch := m.(*protocol.FetchRecords); fetch && request.connection != nil {
 		request.connection.AddFetches(1, ctx.Mono())
 	}
-	if by.limited && isRead(m) {
+	if isRead(m) {
 		request.load = r.loadOf(ctx.Mono(), by)
 		request.load.reads++
 	}
@@ -77,5 +77,5 @@ func (r *router) respond(ctx *actors.Context, m response) {
 // then denied or delayed.
 func (request *relayed) mustRepeat(ctx *actors.Context) bool {
 	by, read := request.by, acl.Action{Operation: protocol.ACLRead, Resource: protocol.ACLTopic, Name: request.name}
-	return by.Policy != nil && !by.decide(by.Image(), read).Allowed || by.limited && by.overFetchQuota(ctx)
+	return by.Policy != nil && !by.decide(by.Image(), read).Allowed || by.overFetchQuota(ctx)
 }

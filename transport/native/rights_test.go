@@ -19,12 +19,12 @@ import (
 // What Kafka's clients may not do without a right, applications may not do either. The partitions are on two nodes, of which only one is asked.
 func TestApplicationsNeedRights(t *testing.T) {
 	t.Parallel()
-	cluster := troupetest.Start(t, troupetest.Nodes(2), troupetest.Set("super.users", "User:ANONYMOUS"),
+	cluster := startWithUsers(t, troupetest.Nodes(2), troupetest.Set("super.users", "User:admin"),
 		troupetest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	cluster.CreateTopic("t", 4)
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
-	kafka, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...))
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...), asAdmin)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestApplicationsNeedRights(t *testing.T) {
 			t.Fatal(r, err)
 		}
 	}
-	c := connect(ctx, t, cluster)
+	c := connectAs(ctx, t, cluster, applicationUser)
 	if _, known := c.Routes().Topic("t"); known {
 		t.Error("a client is told of a topic that it may not describe")
 	}
@@ -96,7 +96,7 @@ func TestApplicationsNeedRights(t *testing.T) {
 func TestAnExpressionFindsWhatApplicationsMaySeeOnWhateverNode(t *testing.T) {
 	t.Parallel()
 	a := newApplication(t, troupetest.Nodes(2), troupetest.Set("offsets.topic.num.partitions", "2"),
-		troupetest.Set("super.users", "User:ANONYMOUS"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
+		troupetest.Set("super.users", "User:admin"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
 	a.cluster.CreateTopic("secret", 1)
 	rule := kadm.NewACLs().Allow("User:applications").AllowHosts("127.0.0.1").Topics("t").Groups("a", "b").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
 	if r, err := kadm.NewClient(a.kafka).CreateACLs(a.ctx, rule); err != nil || r[0].Err != nil {
@@ -108,7 +108,7 @@ func TestAnExpressionFindsWhatApplicationsMaySeeOnWhateverNode(t *testing.T) {
 		for ; len(got.Assignment) == 0; time.Sleep(10 * time.Millisecond) {
 			got = a.router(&protocol.HeartbeatConsumer{
 				Member: protocol.Member{GroupID: group, MemberID: "m"}, MemberEpoch: got.MemberEpoch, RebalanceTimeout: time.Minute, Regex: "t|secret", RegexSet: true, OwnedSet: true,
-				Principal: "User:ANONYMOUS", // which is not for it to say
+				Principal: "User:admin", // which is not for it to say
 			}).(*protocol.ConsumerHeartbeat)
 		}
 		if len(got.Assignment) != 1 || got.Assignment[0].Topic != seen.ID {

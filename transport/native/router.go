@@ -85,14 +85,14 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	if m, ok := msg.(*peer.FromApplication); ok {
 		msg, by = m.Question, newCaller(r.terms, m)
 		r.noteRequest(ctx, msg, by)
-		if by.limited && r.overLimit(ctx, m.Question, by) {
+		if r.overLimit(ctx, m.Question, by) {
 			return
 		}
 		defer r.charge(ctx, by, ctx.System().Clock().Mono())
 		if r.deny(ctx, msg, by) {
 			return
 		}
-		if reason := invalidRequest(msg); reason != "" && by.limited {
+		if reason := invalidRequest(msg); reason != "" {
 			fail(ctx, msg, protocol.Fault{Code: protocol.InvalidRequest, Reason: reason})
 			return
 		}
@@ -284,8 +284,8 @@ func (r *router) tell(ctx *actors.Context, number uint64, m following) {
 	out := &protocol.RoutesFollowed{Answer: protocol.Answer{ID: m.ID}, Offset: r.image.MetadataOffset}
 	for _, n := range r.image.Nodes() {
 		address := n.Peer
-		if m.by != nil && m.by.Address != nil {
-			address = cmp.Or(m.by.Address(n.ID), address)
+		if m.by != nil {
+			address = cmp.Or(m.by.advertised(n.ID), noAddress)
 		}
 		out.Nodes = append(out.Nodes, protocol.RouteNode{Node: n.ID, Address: address})
 	}

@@ -33,9 +33,10 @@ func routed(t *testing.T) (*actortest.Harness, func(peer.Question) []actortest.E
 	h := actortest.New(t, NewRouter("router", nowhere{}, false, &Terms{Image: image.Empty}).New())
 	h.ActorSystem = actors.NewSystem(actors.Config{Env: osenv.New(), Workers: 1})
 	t.Cleanup(h.ActorSystem.StopAll)
+	login := &peer.Login{Advertised: func(protocol.NodeID) string { return "" }}
 	return h, func(q peer.Question) []actortest.Effect {
 		q.SetHead(somebody, 1)
-		return h.Deliver(&peer.FromApplication{Question: q, Address: netip.MustParseAddr("10.0.0.7")})
+		return h.Deliver(&peer.FromApplication{Question: q, Address: netip.MustParseAddr("10.0.0.7"), Login: login})
 	}
 }
 

@@ -173,7 +173,7 @@ func TestShareRecordsAreReleasedHoweverAMemberEnds(t *testing.T) {
 		func(w *worker) { w.system.Stop(w.pid) },
 		func(*worker) {
 			_ = a.client.Kill(a.ctx)
-			a.client = connect(a.ctx, t, a.cluster)
+			a.client = connectAs(a.ctx, t, a.cluster, applicationUser)
 		},
 		(*worker).stop,
 	} {
@@ -213,7 +213,7 @@ func TestShareLocksAreRenewedBesideAKafkaConsumer(t *testing.T) {
 	a.enqueue(2, 2)
 	w := a.worker(1)
 	held := next[*client.Acquired](w)
-	other, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), kgo.ShareGroup("g"), kgo.ConsumeTopics("q"))
+	other, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), asAdmin, kgo.ShareGroup("g"), kgo.ConsumeTopics("q"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,7 +230,7 @@ func TestShareLocksAreRenewedBesideAKafkaConsumer(t *testing.T) {
 }
 
 func authorized(t *testing.T) *application {
-	return newApplication(t, troupetest.Set("super.users", "User:ANONYMOUS"),
+	return newApplication(t, troupetest.Set("super.users", "User:admin"),
 		troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
 }
 
@@ -302,7 +302,7 @@ func TestShareAndFindOffsetReadCommittedTieredData(t *testing.T) {
 	if r, err := admin.AlterTopicConfigs(a.ctx, tiered, "q"); err != nil || r[0].Err != nil {
 		t.Fatal(r, err)
 	}
-	txn, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), kgo.TransactionalID("x"))
+	txn, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), asAdmin, kgo.TransactionalID("x"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,10 +15,10 @@ import (
 
 // Of topics an application makes and purges its internal ones, and only with the rights for that; its group needs one, too.
 func TestStreamsApplicationsHaveTheirOwnTopicsAlone(t *testing.T) {
-	cluster := troupetest.Start(t, troupetest.Set("super.users", "User:ANONYMOUS"), troupetest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+	cluster := startWithUsers(t, troupetest.Set("super.users", "User:admin"), troupetest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	kafka, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...))
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...), asAdmin)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestStreamsApplicationsHaveTheirOwnTopicsAlone(t *testing.T) {
 	for _, name := range []string{"app-a-repartition", "app-orders", "other-a-repartition"} {
 		cluster.CreateTopic(name, 1)
 	}
-	c := connect(ctx, t, cluster)
+	c := connectAs(ctx, t, cluster, applicationUser)
 	defer c.Close(ctx)
 	ask := func(m actors.Command) any {
 		reply, err := c.System().AskWait(ctx, c.Routes().Controller(), m) // the router of the only node

@@ -14,18 +14,12 @@ import (
 	"github.com/troupe-broker/troupe/transport/internal/activity"
 )
 
-// Listener is what the audit trail calls the port by which applications come.
-const Listener = "peer"
-
 // Terms are the ACLs and quotas of applications in other processes.
 type Terms struct {
-	Principal string      // type:name; peer.client.principal, unless a Kafka listener has authenticated the client
-	Policy    *acl.Policy // nil: they may do everything
+	Policy *acl.Policy // nil: they may do everything
 	// Image is the one in force. The router's own may be older: ImageChanged waits in its mailbox.
 	Image func() *image.Image
 	Usage Usage
-	// Address returns where applications reach a node. If it is nil or returns "", they use the peer listener.
-	Address func(protocol.NodeID) string
 	// AutoCreate reports whether Client.AutoCreate may create topics. If nil, it may not.
 	AutoCreate func() bool
 
@@ -83,7 +77,7 @@ func (c *caller) correct(now time.Duration, msg any) {
 		for i, row := range m.Offsets {
 			if t, ok := img.Topic(row.Topic); !ok || row.Partition < 0 || row.Partition >= t.NumPartitions() {
 				m.Offsets[i].Code = protocol.UnknownTopicOrPartition
-			} else if c.limited && row.TopicID != t.ID { // the ACL goes by the name, and fencing by the ID
+			} else if row.TopicID != t.ID { // the ACL goes by the name, and fencing by the ID
 				m.Offsets[i].Code = protocol.UnknownTopicID
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
@@ -30,16 +31,30 @@ type application struct {
 	kafka   *kgo.Client
 }
 
+// startWithUsers starts a cluster whose listener has the PLAIN users applications and admin.
+func startWithUsers(t *testing.T, options ...troupetest.Option) *troupetest.Cluster {
+	const users = `org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="p" user_applications="p";`
+	return troupetest.Start(t, append(options,
+		troupetest.Set("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT"),
+		troupetest.Set("sasl.enabled.mechanisms", "PLAIN"), troupetest.Set("sasl.secrets.without.tls", "true"),
+		troupetest.Set("listener.name.plaintext.plain.sasl.jaas.config", users))...)
+}
+
+var (
+	asAdmin         = kgo.SASL(plain.Auth{User: "admin", Pass: "p"}.AsMechanism())
+	applicationUser = plain.Auth{User: "applications", Pass: "p"}.AsMechanism()
+)
+
 func newApplication(t *testing.T, options ...troupetest.Option) *application {
-	a := &application{T: t, cluster: troupetest.Start(t, options...)}
+	a := &application{T: t, cluster: startWithUsers(t, options...)}
 	a.cluster.CreateTopic("t", 1)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
-	kafka, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...))
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), asAdmin)
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.ctx, a.kafka, a.client = ctx, kafka, connect(ctx, t, a.cluster)
+	a.ctx, a.kafka, a.client = ctx, kafka, connectAs(ctx, t, a.cluster, applicationUser)
 	t.Cleanup(func() {
 		kafka.Close()
 		_ = a.client.Close(ctx)
@@ -110,18 +125,19 @@ func TestApplicationsAreHeldToTheirQuotas(t *testing.T) {
 		t.Error("an actor of the node is held to it")
 	}
 	a.quota(kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Remove: true})
-	a.quota(kadm.AlterClientQuotaOp{Key: "request_percentage", Value: 1e-12})
-	if first, second := produce(), produce(); first != protocol.None || second != protocol.ThrottlingQuotaExceeded {
-		t.Errorf("with next to no time: %s, then %s", first.Name(), second.Name())
-	}
 
 	a.quota(kadm.AlterClientQuotaOp{Key: "consumer_byte_rate", Value: 1})
 	if first, second := a.fetch(), a.fetch(); first.Failed() || first.Next != 1 || second.Code != protocol.ThrottlingQuotaExceeded {
 		t.Errorf("reading a byte a second: up to %d, %s; then %s", first.Next, first.Code.Name(), second.Code.Name())
 	}
 	a.quota(kadm.AlterClientQuotaOp{Key: "consumer_byte_rate", Remove: true})
-	if got := a.fetch(); got.Next != 3 {
+	if got := a.fetch(); got.Next != 2 {
 		t.Errorf("without a quota: up to %d, %s", got.Next, got.Code.Name())
+	}
+	a.quota(kadm.AlterClientQuotaOp{Key: "request_percentage", Value: 1e-12})
+	a.fetch() // uses up the quota
+	if got := a.fetch(); got.Code != protocol.ThrottlingQuotaExceeded {
+		t.Errorf("with next to no time: %s", got.Code.Name())
 	}
 	for _, key := range []string{"producer_byte_rate", "request_percentage", "consumer_byte_rate"} {
 		if why := a.why(); !strings.Contains(why, key) {
@@ -132,7 +148,7 @@ func TestApplicationsAreHeldToTheirQuotas(t *testing.T) {
 
 func TestRulesAboutHostsHoldForApplications(t *testing.T) {
 	trail := t.TempDir()
-	a := newApplication(t, troupetest.Set("super.users", "User:ANONYMOUS"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer), troupetest.Set("audit.dir", trail))
+	a := newApplication(t, troupetest.Set("super.users", "User:admin"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer), troupetest.Set("audit.dir", trail))
 	for _, step := range []struct {
 		rule *kadm.ACLBuilder
 		want protocol.Code

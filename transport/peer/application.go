@@ -6,15 +6,15 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 )
 
-// FromApplication is how Config.Applications gets what a client asks: with where it came from, which is not for the client to say. In mailboxes it weighs
+// FromApplication is how the router of ServeSwitched gets what a client asks: with where it came from, which is not for the client to say. In mailboxes it weighs
 // what its connection is charged for it.
 type FromApplication struct {
 	Question
 	Address netip.Addr // zero if the network has no such addresses
-	bytes   int        // 0 without a Door
+	bytes   int
 
 	ClientID string // as the client chose it; may be empty
-	Login    *Login // nil unless it came by a Kafka listener
+	Login    *Login
 }
 
 // Question is all that a client can say. An answer of its making would pass every bound of a mailbox, and could be taken for that of an actor here.

@@ -15,8 +15,7 @@
 //   - Only the routers that a node names can be reached from outside, by PIDs with its node.id and incarnation. Return addresses never leave
 //     their node: at the other end the session asks, and its answer finds back by the number of the message.
 //   - An application that is no node (Identity.Client) has links, and none come back: it reaches one router, whatever it says, and the cluster
-//     does not know of it. It has another secret (Config.Clients), with which nobody can say to be a node. How many of them are let in, and what
-//     they may hold, says Config.Door.
+//     does not know of it. It connects to a Kafka listener (listener.go); the peer port refuses it.
 //   - Deadlines cross as the time that is left (actors/codec), after waiting here: what a message took to travel is all they lose.
 //   - What a lane brings to a router is in order, also from one connection to the next: what comes late comes never. The two lanes of a link overtake one another. What
 //     needs an order across them carries epochs or positions. What is too large for a frame goes in parts, and meanwhile messages to other routers,
@@ -36,8 +35,6 @@
 //	ping, pong   number
 //	part, last   bytes                            of a message or reply too large for a frame of its lane
 //	reauthenticate  number                        the client's SASL session is about to expire: reauthentication.go
-//
-// Clients can also come by a Kafka listener, with an identity of their own: listener.go.
 //
 // Nothing here has a goroutine, lock or clock of its own: env.Net has them, or the simulator in its place.
 package peer

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"fmt"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -13,21 +12,6 @@ import (
 // Nodes are believed to keep to windows and to take their answers. Applications are not: what the node holds for one is counted, from the first byte of a
 // message until the last of its answer is written. Nobody waits for memory here. A message that finds none is passed over, an answer that finds none is
 // dropped, and either way the application hears that there will be no answer, and asks again.
-
-// Door says what room there is for applications. Nodes never ask: however many applications there are, they find theirs. Its methods must not block.
-type Door interface {
-	// Enter counts a connection of an application that has proved its secret. The error is what it is told.
-	Enter(from netip.Addr) (Stay, error)
-	// Unproved hears of a node or an application with another secret.
-	Unproved(from netip.Addr)
-}
-
-// Stay is what a connection was let in with.
-type Stay struct {
-	Memory     Memory
-	MessageMax int    // bytes
-	Leave      func() // is called once, at its end
-}
 
 // Memory is a budget of bytes that others share. Safe on any thread.
 type Memory interface {
@@ -56,7 +40,9 @@ var (
 
 // tab is what one connection of an application holds. Its inlet and its session share it. nil is that of a node, which has room for everything.
 type tab struct {
-	Stay
+	Memory     Memory
+	MessageMax int // bytes
+
 	held  atomic.Int64 // bytes
 	ahead atomic.Int64 // frames
 }

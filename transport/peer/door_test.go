@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"net/netip"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,43 +15,49 @@ import (
 
 const budget, messageLargest = 4 << 20, 2 << 20 // bytes
 
-// house is a node with a Door to so many connections, and one Memory for all.
+// house is a node that serves clients at n2:8, with one Memory for all.
 type house struct {
 	*node
 	*testing.T
 	w          *sim.World
 	app        *sim.Host // of the hostile one
-	room       int
+	open       int       // connections of clients
 	held, peak int64
 }
 
-func newHouse(t *testing.T, room int) *house {
-	h := &house{T: t, w: sim.NewWorld(1, nil), room: room}
-	h.node = start(t, h.w, 2, func(c *Config) { c.Clients, c.Door = "app", h })
+func newHouse(t *testing.T) *house {
+	h := &house{T: t, w: sim.NewWorld(1, nil)}
+	h.node = start(t, h.w, 2, nil)
+	serve, err := serveSwitched(h.sys, Config{
+		Self: h.self, Table: protocol.Table(), applications: h.router, Metrics: &h.metrics,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	login := &Login{Advertised: func(protocol.NodeID) string { return "n2:8" }}
+	_, err = h.Process().Env().Net.Listen("n2:8", func(conn env.Conn) {
+		h.open++
+		ending := func(*EndError) { h.open-- }
+		serve(&Switched{Conn: conn, Login: login, Memory: h, MessageMax: messageLargest, Ending: ending})
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	return h
 }
 
-func (h *house) Enter(netip.Addr) (Stay, error) {
-	if h.room == 0 {
-		return Stay{}, errors.New("the house is full")
-	}
-	h.room--
-	return Stay{h, messageLargest, func() { h.room++ }}, nil
-}
-
-func (h *house) Unproved(netip.Addr) {}
-func (h *house) Take(n int64)        { h.held += n; h.peak = max(h.peak, h.held) }
-func (h *house) Give(n int64)        { h.held -= n }
-func (h *house) Full() bool          { return h.held >= budget }
+func (h *house) Take(n int64) { h.held += n; h.peak = max(h.peak, h.held) }
+func (h *house) Give(n int64) { h.held -= n }
+func (h *house) Full() bool   { return h.held >= budget }
 
 func application(c *Config) {
-	c.Self, c.Address, c.Secret = Identity{Node: protocol.NoNode, Directory: "app", Incarnation: [16]byte{8}, Client: true}, "", "app"
+	c.Self, c.Address, c.Secret = Identity{Node: protocol.NoNode, Directory: "app", Incarnation: [16]byte{8}, Client: true}, "", ""
 }
 
 // honest is an application with links.
 func (h *house) honest() *node {
 	app := start(h.T, h.w, 8, application)
-	app.links.Connect(2, "n2:9")
+	app.links.Connect(2, "n2:8")
 	h.w.RunFor(time.Second)
 	return app
 }
@@ -62,9 +66,9 @@ func (h *house) honest() *node {
 func (h *house) hostile(lane Lane, says []byte) *forger {
 	var c Config
 	application(&c)
-	f := &forger{says: says, cut: cutter{max: messageMax}, greeting: &greeting{self: &c.Self, secret: []byte(c.Secret), dialed: true, wanted: 2}}
+	f := &forger{says: says, cut: cutter{max: messageMax}, greeting: &greeting{self: &c.Self, dialed: true, wanted: 2}}
 	h.app = h.w.NewHost("app")
-	h.app.Boot().Env().Net.Dial("n2:9", time.Second, func(conn env.Conn, _ error) {
+	h.app.Boot().Env().Net.Dial("n2:8", time.Second, func(conn env.Conn, _ error) {
 		f.conn = conn
 		conn.Receive(f)
 		f.greeting.begin(lane)
@@ -91,28 +95,9 @@ func asking(t testing.TB, number uint64, msg any) []byte {
 	return finish(frame, 0)
 }
 
-func TestNodesNeedNoRoom(t *testing.T) {
-	h := newHouse(t, 0)
-	h.held, h.route = budget, func(ctx *actors.Context, msg any) {
-		if m, ok := msg.(*protocol.Produce); ok {
-			ctx.Send(m.ReplyTo, &protocol.Produced{Answer: protocol.Answer{ID: m.ID}})
-		}
-	}
-	if app := h.honest(); len(app.changes) != 1 || app.changes[0].End != EndedCrowded || !strings.Contains(app.changes[0].Why, "the house is full") {
-		t.Errorf("an application: %+v", app.changes)
-	}
-	a := start(t, h.w, 1, nil)
-	a.links.Connect(2, "n2:9")
-	h.w.RunFor(time.Second)
-	answers := a.ask(&h.self, &protocol.Produce{Batch: make([]byte, 2*messageLargest)})
-	if h.w.RunFor(time.Second); codeOf(t, answers) != protocol.None || h.held != budget {
-		t.Errorf("a node: %+v, and %d bytes are counted", (*answers)[0], h.held-budget)
-	}
-}
-
 // Batches that nobody answers fill the memory. Those behind them are lost, not the link; small messages pass, and all is given back.
 func TestWhatFindsNoMemoryIsPassedOver(t *testing.T) {
-	h := newHouse(t, 2)
+	h := newHouse(t)
 	var kept []*protocol.Produce
 	h.route = func(ctx *actors.Context, msg any) {
 		if m, ok := msg.(*protocol.Produce); ok {
@@ -140,8 +125,8 @@ func TestWhatFindsNoMemoryIsPassedOver(t *testing.T) {
 	}
 	ask(&protocol.Produce{Batch: make([]byte, 1<<20)})
 	app.Process().Kill()
-	if h.w.RunFor(time.Second); len(kept) != 8 || h.held != 0 || h.room != 2 {
-		t.Errorf("after its end: %d batches, %d bytes, room for %d", len(kept), h.held, h.room)
+	if h.w.RunFor(time.Second); len(kept) != 8 || h.held != 0 || h.open != 0 {
+		t.Errorf("after its end: %d batches, %d bytes, %d connections", len(kept), h.held, h.open)
 	}
 }
 
@@ -159,7 +144,7 @@ func TestWhatAHostileApplicationHoldsIsBoundedAndEnds(t *testing.T) {
 		"a part and no more":                  {Control, part, EndedSilent},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, records := newHouse(t, 1), make([]byte, 1<<20)
+			h, records := newHouse(t), make([]byte, 1<<20)
 			text, late := string(records), time.Duration(0)
 			h.route = func(ctx *actors.Context, msg any) {
 				switch m := msg.(type) {
@@ -176,8 +161,8 @@ func TestWhatAHostileApplicationHoldsIsBoundedAndEnds(t *testing.T) {
 			}
 			f := h.hostile(c.lane, c.says)
 			h.pings(f, 2*patience)
-			if !f.closed || h.metrics.Ended(c.end) != 1 || h.peak > budget+messageLargest || h.held != 0 || h.room != 1 {
-				t.Errorf("closed: %v; %d bytes at most, %d now; room for %d\n%s", f.closed, h.peak, h.held, h.room, &h.log)
+			if !f.closed || h.metrics.Ended(c.end) != 1 || h.peak > budget+messageLargest || h.held != 0 || h.open != 0 {
+				t.Errorf("closed: %v; %d bytes at most, %d now; %d connections\n%s", f.closed, h.peak, h.held, h.open, &h.log)
 			}
 		})
 	}
@@ -185,7 +170,7 @@ func TestWhatAHostileApplicationHoldsIsBoundedAndEnds(t *testing.T) {
 
 // What wants no answer is asked all the same.
 func TestAnApplicationPaysForWhatItOnlyTells(t *testing.T) {
-	h, told := newHouse(t, 1), 0
+	h, told := newHouse(t), 0
 	h.route = func(_ *actors.Context, msg any) {
 		if _, ok := msg.(*protocol.Produce); ok {
 			told++
@@ -198,12 +183,12 @@ func TestAnApplicationPaysForWhatItOnlyTells(t *testing.T) {
 }
 
 func TestPongsDoNotPileUp(t *testing.T) {
-	h := newHouse(t, 1)
+	h := newHouse(t)
 	f := h.hostile(Control, numbered(nil, kindPing, 1))
 	h.w.Wire(h.Host, h.app).Cut = true
 	for range 40 {
 		f.conn.Write(bytes.Repeat(numbered(nil, kindPing, 1), 10_000))
-		if h.w.RunFor(100 * time.Millisecond); h.room == 1 {
+		if h.w.RunFor(100 * time.Millisecond); h.open == 0 {
 			return
 		}
 	}
@@ -212,7 +197,7 @@ func TestPongsDoNotPileUp(t *testing.T) {
 
 // Pings pass every window, and frames every mailbox.
 func TestAnApplicationCannotRunAheadOfItsActor(t *testing.T) {
-	in := &inlet{greeted: true, tab: &tab{Stay: Stay{MessageMax: messageLargest}}, cut: cutter{begun: true}}
+	in := &inlet{greeted: true, tab: &tab{MessageMax: messageLargest}, cut: cutter{begun: true}}
 	in.believed.Store(true)
 	if _, err := in.understand(bytes.Repeat(numbered(nil, kindPing, 1), aheadMax+1)); !errors.Is(err, errAhead) {
 		t.Error(err)

@@ -30,7 +30,7 @@ const (
 // travels; without one the key is empty, and the conversation the same. It keeps strangers out: against those who can change bytes under
 // way there is TLS.
 //
-// Applications (Identity.Client) have a secret of their own. Who proves that one and says to be a node has proved nothing: the acceptor goes by hello.
+// A client (Identity.Client) has authenticated on a Kafka listener, and greets with the empty key.
 type (
 	hello struct {
 		Oldest, Newest uint16
@@ -61,18 +61,16 @@ var greetings = codec.NewTable(
 
 // greeting is the conversation as one side has it. It decides who is let in, and does no I/O: what it wants to say is in out.
 type greeting struct {
-	self    *Identity
-	secret  []byte // of nodes, or of this application
-	clients []byte // of applications, as nodes know it
-	nonce   [32]byte
-	dialed  bool
-	wanted  protocol.NodeID // the node that was dialed; NoNode: whoever is there
+	self   *Identity
+	secret []byte // empty for a client and its session
+	nonce  [32]byte
+	dialed bool
+	wanted protocol.NodeID // the node that was dialed; NoNode: whoever is there
 
 	accepted []string // of an accepted connection: Config.Accepted
 	seeking  bool     // of an accepted connection: the dialer only wants to know who is there
 
-	applicationsOnly bool // of an accepted connection: nodes are rejected, whatever secret they know
-	switched         bool // of an accepted connection: it came by a Kafka listener
+	switched bool // of an accepted connection: it came by a Kafka listener
 
 	heard int      // messages of the other side so far
 	lane  Lane     // of an accepted connection: what the dialer asked for
@@ -107,9 +105,6 @@ func (g *greeting) hear(msg any, frame []byte) (done bool, err error) {
 	g.heard++
 	switch m := msg.(type) {
 	case *turnedAway:
-		if m.Reason == noApplications && len(g.secret) > 0 {
-			m.End = EndedCrowded // not permanent: a node also says this until it has found its cluster
-		}
 		return false, &EndError{known(m.End), "rejected by the peer: " + m.Reason}
 	case *hello:
 		if !g.dialed && g.heard == 1 {
@@ -121,8 +116,8 @@ func (g *greeting) hear(msg any, frame []byte) (done bool, err error) {
 			if g.switched && !g.peer.Client {
 				return false, g.refuse(errNodeAtListener)
 			}
-			if g.applicationsOnly && !g.peer.Client {
-				return false, g.refuse(&EndError{EndedSecret, "this port accepts only applications, not nodes"})
+			if !g.switched && g.peer.Client {
+				return false, g.refuse(errClientAtPeerPort)
 			}
 			return false, g.challenge(m)
 		}
@@ -164,7 +159,7 @@ func (g *greeting) judge(p *proof) error {
 	if !g.dialed {
 		by = "dialer"
 	}
-	if !g.verify(by, p) || g.shut() {
+	if !g.verify(by, p) {
 		return g.refuse(&EndError{EndedSecret, g.unproved()})
 	}
 	if err := cmp.Or(g.self.meet(&g.peer), g.checkEmptyPeer()); err != nil {
@@ -190,27 +185,10 @@ func (g *greeting) verify(side string, p *proof) bool {
 	return false
 }
 
-// client reports whether the dialer is an application.
-func (g *greeting) client() bool { return g.dialed && g.self.Client || !g.dialed && g.peer.Client }
-
-// shut reports whether no application is let in: the nodes have a secret, and applications none of their own.
-func (g *greeting) shut() bool {
-	return !g.dialed && g.peer.Client && len(g.secret) > 0 && len(g.clients) == 0
-}
-
-// noApplications is pinned: clients recognise it.
-const noApplications = "the nodes do not accept applications: set the same peer.client.secret, " +
-	"different from peer.secret, on all nodes and in the application"
-
 // unproved is what to do about a wrong secret.
 func (g *greeting) unproved() string {
-	switch {
-	case g.switched:
-		return "a Kafka listener takes no shared secret: remove Config.Secret, or use an address of peer.listeners"
-	case g.shut():
-		return noApplications
-	case g.client():
-		return "the application's secret is wrong: use the nodes' peer.client.secret, not their peer.secret"
+	if g.switched {
+		return "a Kafka listener takes no shared secret: authenticate with SASL or a certificate"
 	}
 	return "the two nodes have different secrets: give all nodes of a cluster the same peer.secret; " +
 		"to change it node by node, use peer.secret.accepted"
@@ -235,11 +213,7 @@ func (g *greeting) refuse(err error) error {
 
 // sign is the proof of one side over what was said. The side is part of it, so that nobody can send a proof back to who made it.
 func (g *greeting) sign(side string) (out [32]byte) {
-	key := g.secret
-	if !g.dialed && g.peer.Client {
-		key = g.clients
-	}
-	mac := hmac.New(sha256.New, key)
+	mac := hmac.New(sha256.New, g.secret)
 	mac.Write([]byte(side))
 	mac.Write(g.said)
 	return [32]byte(mac.Sum(nil))

@@ -18,7 +18,7 @@ func FuzzGreeting(f *testing.F) {
 	f.Add(true, frame(&challenge{Version: versionNewest}), frame(&welcome{other}), frame(&proof{}))
 	f.Add(true, frame(&turnedAway{EndedSecret, "no"}), []byte(nil), []byte(nil))
 	fuzztest.Run(f, func(t *testing.T, dialed bool, first, second, third []byte) {
-		g := &greeting{self: &Identity{Cluster: "c", Node: 1}, secret: []byte("of nodes"), clients: []byte("of applications"), dialed: dialed, wanted: 2}
+		g := &greeting{self: &Identity{Cluster: "c", Node: 1}, secret: []byte("of nodes"), dialed: dialed, wanted: 2}
 		if dialed {
 			g.begin(Bulk)
 		}
@@ -55,7 +55,7 @@ func TestNoOrderOfWordsLetsAnybodyIn(t *testing.T) {
 			next.said, next.out = slices.Clone(g.said), nil
 			if word == nil { // the best that he can prove
 				forger := next
-				forger.secret, forger.clients = nil, nil
+				forger.secret = nil
 				word = &proof{forger.sign(map[bool]string{true: "acceptor", false: "dialer"}[g.dialed])}
 			}
 			said := fmt.Sprintf("%s %T", before, word)
@@ -70,7 +70,7 @@ func TestNoOrderOfWordsLetsAnybodyIn(t *testing.T) {
 			}
 		}
 	}
-	for _, g := range []greeting{{dialed: true, wanted: 1}, {}, {clients: []byte("app")}} {
+	for _, g := range []greeting{{dialed: true, wanted: 1}, {}} {
 		g.self, g.secret = &Identity{Cluster: "c", Node: 2, Incarnation: [16]byte{2}}, []byte("s")
 		say(g, "")
 	}

@@ -21,24 +21,22 @@ import (
 // Config is what the links of a node are made of. It is not changed after Listen.
 type Config struct {
 	Self    Identity     // Self.Address is the address of the actor system
-	Secret  string       // the same on all nodes of a cluster; empty: anybody may say to be one. Of a client, what its nodes have in Clients
-	Clients string       // the secret of clients, which lets nobody say to be a node; empty: they are let in only if Secret is, too
+	Secret  string       // the same on all nodes of a cluster; empty: anybody may say to be one. A client has none
 	Address string       // host:port to listen at; port 0 picks a free one; empty: a client, at which nobody calls
 	Net     env.Net      // carries the bytes; with TLS if that is wanted
 	Table   *codec.Table // the messages that may cross
 	// Routers are the actors that other nodes may send to, by the name that Identity.Router takes. Nobody else can be reached from outside.
 	Routers map[string]actors.PID
-	// Applications is who clients reach by the name of protocol.ClientsRouter, and the only one. It gets FromApplication.
-	Applications actors.PID
-	Door         Door // nil: clients are held to no more than nodes
+	// Unproved, if not nil, is told of each node that connects with a wrong secret. It must not block.
+	Unproved func(from netip.Addr)
 	// Subscriber, if any, hears of every Changed and Sought.
 	Subscriber actors.PID
 	Metrics    *Metrics
 	// Accepted are further secrets that other nodes may connect with; the empty string accepts those without one.
 	Accepted []string
 
-	applicationsOnly bool         // set by ListenForApplications
-	requests         *codec.Table // what sessions decode; nil: all of Table
+	applications actors.PID   // the router of switched connections; it gets FromApplication
+	requests     *codec.Table // what sessions decode; nil: all of Table
 }
 
 // Links are all links of a node, and its port for other nodes.
@@ -231,17 +229,15 @@ func (h *hub) Receive(ctx *actors.Context, msg any) {
 	case claim:
 		h.claimed(ctx, m)
 	case turnedDown:
-		if h.log(ctx, m); m.why.End == EndedSecret && h.Door != nil {
-			h.Door.Unproved(addressOf(m.remote))
+		if h.log(ctx, m); m.why.End == EndedSecret && h.Unproved != nil {
+			h.Unproved(addressOf(m.remote))
 		}
 	case actors.Terminated:
 		h.linkClosed(ctx, m.Who)
 		if g := h.sessions[m.Who.ID()]; g != nil {
 			delete(h.sessions, m.Who.ID())
 			h.lobby.leave(g)
-			if g.tab.settle(); g.tab != nil {
-				g.tab.Leave()
-			}
+			g.tab.settle()
 			h.ended(ctx, g)
 		}
 	}
@@ -334,7 +330,7 @@ func (h *hub) accept(ctx *actors.Context, conn env.Conn, switched *Switched) {
 	g := &guest{pid: pid, host: hostOf(conn.Remote())}
 	if switched != nil {
 		g.login = switched.Login
-		g.tab = &tab{Stay: Stay{Memory: switched.Memory, MessageMax: switched.MessageMax, Leave: func() {}}}
+		g.tab = &tab{Memory: switched.Memory, MessageMax: switched.MessageMax}
 	}
 	h.sessions[pid.ID()], h.lobby = g, append(h.lobby, g)
 }
@@ -385,9 +381,6 @@ func (h *hub) claimed(ctx *actors.Context, m claim) {
 		return // it has to go
 	}
 	replaced, err := h.admit(ctx, m)
-	if err == nil && m.peer.Client && h.Door != nil {
-		err = h.enter(g)
-	}
 	if err != nil {
 		ctx.Send(m.by, admitted{err: err})
 		return
@@ -402,16 +395,6 @@ func (h *hub) claimed(ctx *actors.Context, m claim) {
 		ctx.Send(m.by, admitted{tab: g.tab})
 	}
 	h.found(ctx, connect{node: m.peer.Node, address: m.peer.Reached}) // whoever has a link here is answered by one
-}
-
-// enter finds room for an application.
-func (h *hub) enter(g *guest) error {
-	stay, err := h.Door.Enter(addressOf(g.host))
-	if err != nil {
-		return &EndError{EndedCrowded, err.Error()}
-	}
-	g.tab = &tab{Stay: stay}
-	return nil
 }
 
 // ended lets in who waited for the end of a session.

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-// A native client can also use a Kafka listener. It authenticates there like any client, and then sends the preface in
+// A native client connects to a Kafka listener. It authenticates there like any client, and then sends the preface in
 // place of its next request. The listener keeps the socket and its limits, and passes the bytes on to a session. The
 // greeting is the usual one with an empty secret.
 
@@ -21,7 +21,10 @@ const Preface = preface
 // featureListener in a node's welcome says that this is a Kafka listener, and that Reached is its advertised address.
 const featureListener = "listener"
 
-var errNodeAtListener = &EndError{EndedForeign, "this port is for clients: give nodes an address from peer.listeners"}
+var (
+	errNodeAtListener   = &EndError{EndedForeign, "this port is for clients: give nodes an address from peer.listeners"}
+	errClientAtPeerPort = &EndError{EndedForeign, "this port is for brokers: use the address of a Kafka listener"}
+)
 
 // Login is what a Kafka listener knows about a client. It is immutable.
 type Login struct {
@@ -33,7 +36,7 @@ type Login struct {
 	Advertised func(protocol.NodeID) string
 }
 
-// same reports whether two connections may act for each other. Those of other ports have no Login.
+// same reports whether two connections may act for each other. Those of nodes have no Login.
 func (l *Login) same(other *Login) bool {
 	if l == nil || other == nil {
 		return l == other
@@ -54,9 +57,18 @@ type Switched struct {
 // ServeSwitched returns a function that starts the session of a connection, without blocking. Requests go to router as
 // FromApplication.
 func ServeSwitched(sys *actors.System, self Identity, router actors.PID) (func(*Switched), error) {
-	l, err := spawnInbound(sys, Config{
-		Self: self, Table: protocol.Table(), requests: clientRequests(), Applications: router, Metrics: &Metrics{},
+	return serveSwitched(sys, Config{
+		Self: self, Table: protocol.Table(), requests: clientRequests(), applications: router, Metrics: &Metrics{},
 	})
+}
+
+// serveSwitched spawns a hub that has only sessions of clients.
+func serveSwitched(sys *actors.System, c Config) (func(*Switched), error) {
+	l := &Links{sys: sys}
+	l.routes.Store(&routes{})
+	h := &hub{Config: &c, links: l, sessions: map[string]*guest{}, lines: map[End]*logLine{}}
+	var err error
+	l.hub, err = sys.Spawn(actors.Spec{New: func() actors.Actor { return h }})
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ type node struct {
 	sys     *actors.System
 	self    Identity
 	links   *Links
+	router  actors.PID
 	metrics Metrics
 	changes []Changed
 	sought  []Sought
@@ -55,7 +56,7 @@ func (n *node) boot(t *testing.T, id protocol.NodeID, change func(*Config)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Routers, c.Applications = map[string]actors.PID{"router": router, "other": router}, router
+	c.Routers, n.router = map[string]actors.PID{"router": router, "other": router}, router
 	c.Subscriber = n.sys.Edge("changes", func(msg any) {
 		if s, ok := msg.(*Sought); ok {
 			n.sought = append(n.sought, *s)
@@ -194,16 +195,16 @@ func TestAPortThatClosesLastIsAskedAgainSoon(t *testing.T) {
 
 // TestClientsReachOneRouter: whatever they say, beside each other, and nobody hears of them.
 func TestClientsReachOneRouter(t *testing.T) {
-	w := sim.NewWorld(1, nil)
-	b := start(t, w, 2, func(c *Config) { c.Clients = "app" })
+	b := newHouse(t)
+	w := b.w
 	b.route = describe
 	client := func(life byte) *node {
 		c := &node{Host: w.NewHost(fmt.Sprint("client", life))}
 		c.boot(t, protocol.NoNode, func(c *Config) {
 			c.Self = Identity{Node: protocol.NoNode, Directory: fmt.Sprint(life), Incarnation: [16]byte{life}, Client: true}
-			c.Address, c.Secret = "", "app"
+			c.Address, c.Secret = "", ""
 		})
-		c.links.Seek("n2:9")
+		c.links.Seek("n2:8")
 		return c
 	}
 	one, two := client(8), client(9)
@@ -537,34 +538,35 @@ func TestANodeIsBackAfterALifeWhoseEndNobodyHeard(t *testing.T) {
 	}
 }
 
-// TestStrangersAtTheDoor connects what is no node.
-// TestWhatAClientKnowsMakesItNoNode: the two secrets open two doors, and a refusal says what to do.
-func TestWhatAClientKnowsMakesItNoNode(t *testing.T) {
+func TestEachPortAcceptsOnlyItsOwnRole(t *testing.T) {
 	client := Identity{Node: protocol.NoNode, Directory: "app", Incarnation: [16]byte{8}, Client: true}
-	posing := Identity{Cluster: "c", Node: 7, Directory: "app", Incarnation: [16]byte{8}}
+	broker := Identity{Cluster: "c", Node: 7, Directory: "app", Incarnation: [16]byte{8}}
+	numbered, reachable := client, client
+	numbered.Node, reachable.Reached = 7, "n9:1"
+	const peerPort, listener = "n2:9", "n2:8"
 	for name, c := range map[string]struct {
-		self          Identity
-		has, expected string
-		says          string // empty: it is let in
+		self            Identity
+		address, secret string
+		up              bool
+		why             string
 	}{
-		"its secret":               {client, "app", "app", ""},
-		"that of the nodes":        {client, "s", "app", "the nodes' peer.client.secret, not their peer.secret"},
-		"none":                     {client, "", "app", "use the nodes' peer.client.secret"},
-		"where there is none":      {client, "", "", "do not accept applications: set the same peer.client.secret"},
-		"that of the nodes alone":  {client, "s", "", "do not accept applications"},
-		"its secret, to be a node": {posing, "app", "app", "give all nodes of a cluster the same peer.secret"},
-		"a node.id of its own":     {Identity{Node: 7, Incarnation: [16]byte{8}, Client: true}, "app", "app", "an application with the node.id 7"},
-		"an address for itself":    {Identity{Node: protocol.NoNode, Incarnation: [16]byte{8}, Client: true, Reached: "n9:1"}, "app", "app", "an application with the node.id -1 and the address"},
+		"a client at the listener":        {client, listener, "", true, ""},
+		"a client with a secret":          {client, listener, "s", false, "no shared secret"},
+		"a client with a node.id":         {numbered, listener, "", false, ""},
+		"a client with an address":        {reachable, listener, "", false, ""},
+		"a broker at the listener":        {broker, listener, "", false, "this port is for clients"},
+		"a client at the peer port":       {client, peerPort, "", false, "this port is for brokers"},
+		"a client with the nodes' secret": {client, peerPort, "s", false, "this port is for brokers"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := sim.NewWorld(1, nil)
-			b := start(t, w, 2, func(n *Config) { n.Clients = c.expected })
-			app := &node{Host: w.NewHost("app")}
-			app.boot(t, protocol.NoNode, func(n *Config) { n.Self, n.Secret, n.Address = c.self, c.has, "" })
-			app.links.Connect(2, "n2:9")
-			w.RunFor(5 * time.Second)
-			if len(app.changes) != 1 || app.changes[0].Up != (c.says == "") || !strings.Contains(b.log.String(), c.says) || len(b.changes) != 0 {
-				t.Errorf("it heard %+v, the node %+v\n%s", app.changes, b.changes, &b.log)
+			b := newHouse(t)
+			app := &node{Host: b.w.NewHost("app")}
+			app.boot(t, protocol.NoNode, func(n *Config) { n.Self, n.Secret, n.Address = c.self, c.secret, "" })
+			app.links.Connect(2, c.address)
+			b.w.RunFor(5 * time.Second)
+			got := app.changes
+			if len(got) != 1 || got[0].Up != c.up || !strings.Contains(got[0].Why, c.why) || len(b.changes) != 0 {
+				t.Errorf("it heard %+v, the node %+v\n%s", got, b.changes, &b.log)
 			}
 		})
 	}
@@ -572,8 +574,8 @@ func TestWhatAClientKnowsMakesItNoNode(t *testing.T) {
 
 // TestAClientHasNobodyToldAnything: a command that wants no answer cannot have one sent to an actor of the node.
 func TestAClientHasNobodyToldAnything(t *testing.T) {
-	w := sim.NewWorld(1, nil)
-	b := start(t, w, 2, func(c *Config) { c.Clients = "app" })
+	b := newHouse(t)
+	w := b.w
 	told, heard := 0, 0
 	b.route = func(ctx *actors.Context, msg any) {
 		switch msg.(type) {
@@ -589,9 +591,9 @@ func TestAClientHasNobodyToldAnything(t *testing.T) {
 	forged.SetHead(victim, 1)
 	says := append(asking(t, 0, forged), asking(t, 0, &protocol.RecordsFetched{})...)
 	f := &forger{says: says, cut: cutter{max: greetingFrameMax}, greeting: &greeting{
-		self: &Identity{Node: protocol.NoNode, Directory: "app", Incarnation: [16]byte{8}, Client: true}, secret: []byte("app"), dialed: true, wanted: 2,
+		self: &Identity{Node: protocol.NoNode, Directory: "app", Incarnation: [16]byte{8}, Client: true}, dialed: true, wanted: 2,
 	}}
-	w.NewHost("app").Boot().Env().Net.Dial("n2:9", time.Second, func(conn env.Conn, err error) {
+	w.NewHost("app").Boot().Env().Net.Dial("n2:8", time.Second, func(conn env.Conn, err error) {
 		if err != nil {
 			t.Fatal(err)
 		}

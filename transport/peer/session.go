@@ -76,8 +76,7 @@ func newSession(c *Config, links *Links, hub actors.PID, conn env.Conn) *session
 func (s *session) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case actors.Started:
-		s.greeting = &greeting{self: &s.Self, secret: []byte(s.Secret), clients: []byte(s.Clients), nonce: nonce(ctx)}
-		s.greeting.accepted, s.greeting.applicationsOnly = s.Accepted, s.applicationsOnly
+		s.greeting = &greeting{self: &s.Self, secret: []byte(s.Secret), accepted: s.Accepted, nonce: nonce(ctx)}
 		if s.switched != nil {
 			s.beginSwitched()
 		}
@@ -216,7 +215,7 @@ func (s *session) deliver(ctx *actors.Context, f frame) {
 	to := s.Routers[f.to]
 	if s.greeting.peer.Client {
 		f.msg = s.applied(f)
-		if to = s.Applications; f.to != protocol.ClientsRouter {
+		if to = s.applications; f.to != protocol.ClientsRouter {
 			to = actors.PID{}
 		}
 	}

@@ -19,19 +19,19 @@ import (
 
 // benchBroker runs in another process, so that its CPU time and memory do not count.
 type benchBroker struct {
-	kafka, native string
-	system        *actor.ActorSystem // one for all clients: each costs every garbage collection some milliseconds
-	names         int
+	kafka  string
+	system *actor.ActorSystem // one for all clients: each costs every garbage collection some milliseconds
+	names  int
 }
 
 func startBenchBroker(b *testing.B) *benchBroker {
-	port, nativePort := testkit.PortText(b), testkit.PortText(b)
+	port := testkit.PortText(b)
 	dev := exec.Command(must(process.Build(b.TempDir())), "dev", "--data", b.TempDir(), "--topics", "bench:6",
-		"--port", port, "--http-port", testkit.PortText(b), "--native-port", nativePort,
+		"--port", port, "--http-port", testkit.PortText(b),
 		"--set", "log.durability=os")
 	must(0, dev.Start())
 	b.Cleanup(func() { _, _ = dev.Process.Kill(), dev.Wait() })
-	broker := &benchBroker{kafka: "127.0.0.1:" + port, native: "127.0.0.1:" + nativePort, system: silentSystem()}
+	broker := &benchBroker{kafka: "127.0.0.1:" + port, system: silentSystem()}
 	must(0, broker.connect(b).Close(b.Context()))
 	return broker
 }
@@ -39,7 +39,7 @@ func startBenchBroker(b *testing.B) *benchBroker {
 func (k *benchBroker) connect(b *testing.B) *Client {
 	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
 	defer cancel()
-	c := must(Connect(ctx, k.system, Config{Addresses: []string{k.native}}))
+	c := must(Connect(ctx, k.system, Config{Addresses: []string{k.kafka}}))
 	b.Cleanup(func() { must(0, c.Close(context.Background())) })
 	return c
 }

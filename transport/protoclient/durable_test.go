@@ -26,7 +26,7 @@ func healthy(*Actor[[]string], string) {}
 
 func (f *fixture) reconnect() {
 	equal(f, f.client.Close(f.Context()), nil)
-	f.connect(f.cluster.Peers()...)
+	f.connect(f.cluster.Bootstrap()...)
 }
 
 func TestDurableActorsCommitUpToAPoisonRecordAndContinueElsewhere(t *testing.T) {

@@ -237,7 +237,7 @@ func TestCloseFinishesRunningWorkAndRepeatsNone(t *testing.T) {
 		subscribe(f, worker(&done, func(string) { time.Sleep(10 * time.Second) }), consuming("in"))
 		settle()
 		equal(f, f.client.Close(f.Context()), nil)
-		f.connect(f.cluster.Peers()...)
+		f.connect(f.cluster.Bootstrap()...)
 		subscribe(f, worker(&done, succeed), consuming("in"))
 		settle()
 		equal(f, sorted(&done), "a1 a2 a3 a4 a5 b1 b2 b3")

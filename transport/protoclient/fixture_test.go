@@ -39,10 +39,11 @@ func simulate(t *testing.T, test func(*fixture), options ...troupetest.Option) {
 		logger := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.NewTextHandler(&f.log, nil)) }
 		f.root = actor.NewActorSystem(actor.WithLoggerFactory(logger)).Root
 		t.Cleanup(settle) // for protoactor's dead letter throttle
-		f.cluster = troupetest.Start(t, append(options, troupetest.InMemory())...)
+		defaults := []troupetest.Option{troupetest.InMemory(), troupetest.Set("auto.create.topics.enable", "false")}
+		f.cluster = troupetest.Start(t, append(defaults, options...)...)
 		f.cluster.CreateTopic("in", 1)
 		f.cluster.CreateTopic("out", 1)
-		f.connect(f.cluster.Peers()...)
+		f.connect(f.cluster.Bootstrap()...)
 		test(f)
 	})
 }

@@ -32,7 +32,7 @@ func (f *fixture) refused(advice string) {
 	if err := f.client.Close(f.Context()); err == nil || !strings.Contains(err.Error(), advice) {
 		f.Fatalf("got %v, want %q", err, advice)
 	}
-	f.connect(f.cluster.Peers()...)
+	f.connect(f.cluster.Bootstrap()...)
 }
 
 func TestLatestMissesNothingOfNewPartitionsAndRecreatedTopics(t *testing.T) {

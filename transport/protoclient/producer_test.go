@@ -83,7 +83,6 @@ func TestFailuresAreErrors(t *testing.T) {
 func TestAutoCreationFollowsTheSettingAndExcludesInternalTopics(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		simulate(t, func(f *fixture) {
-			f.connect(must(f.cluster.Node(1).ServeApplications(9787)))
 			producer := must(f.client.NewProducer(ProducerConfig{}))
 			for topic, want := range map[string]bool{"new": enabled, protocol.OffsetsTopic: false} {
 				_, err := Await[Produced](f.request(producer, &Produce{Topic: topic}))
@@ -108,7 +107,7 @@ func TestCloseFlushesAndReportsFailuresWithoutASender(t *testing.T) {
 		if _, err := Await[Produced](f.request(producer, &Produce{Topic: "in"})); err == nil {
 			f.Fatal("produced after Close")
 		}
-		f.connect(f.cluster.Peers()...)
+		f.connect(f.cluster.Bootstrap()...)
 		f.expect(f.subscribe(Subscription{Topics: []string{"in"}}, ack), strings.Repeat("x", 3000))
 	})
 }

@@ -61,7 +61,7 @@ func TestCloseCommitsWhatIsAcknowledged(t *testing.T) {
 		if err := f.client.Close(f.Context()); err != nil {
 			f.Fatal(err)
 		}
-		f.connect(f.cluster.Peers()...)
+		f.connect(f.cluster.Bootstrap()...)
 		f.expect(f.subscribe(group, ack), "bc")
 	})
 }

@@ -56,7 +56,7 @@ func newHouse(t *testing.T, nodes int, topics map[string]int, options ...troupet
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
 	outside, err := native.Connect(ctx, native.Config{
-		Addresses: h.Peers(), Logger: slog.New(slog.NewTextHandler(h.log, nil)),
+		Addresses: h.Bootstrap(), Logger: slog.New(slog.NewTextHandler(h.log, nil)),
 		OnFailure: func(f actors.Failure) { t.Errorf("%v\n%s", f.Error(), f.Stack) },
 	})
 	must(err)

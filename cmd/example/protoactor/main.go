@@ -26,7 +26,7 @@ import (
 const timeout = 10 * time.Second
 
 func main() {
-	address := flag.String("address", "127.0.0.1:9787", "a Kafka address, or the Native one that troupe dev prints")
+	address := flag.String("address", "localhost:9092", "the address of a Kafka listener")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

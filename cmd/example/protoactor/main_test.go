@@ -13,10 +13,7 @@ type writerFunc func([]byte)
 func (f writerFunc) Write(b []byte) (int, error) { f(b); return len(b), nil }
 
 func TestEachWordIsCopiedOnceAcrossRuns(t *testing.T) {
-	address, err := troupetest.Start(t).Node(1).ServeApplications(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := troupetest.Start(t).Bootstrap()[0]
 	for _, c := range []struct{ word, want string }{{"tea", "TEA\n"}, {"milk", "TEA\nMILK\n"}} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		got := ""

@@ -166,7 +166,6 @@ func banner(a *shell.App, c *cluster, console string, took time.Duration) {
 	a.Say("troupe %s demo, %d nodes, data in %s, ready in %d ms", shell.Version, nodeCount, c.dir, took.Milliseconds())
 	a.Say("  Console  %s", console)
 	a.Say("  Kafka    %s", strings.Join(brokers, ","))
-	a.Say("  Native   %s", brokers[0])
 	a.Say("  Schemas  %s", strings.Join(c.ports.registries(), ","))
 	if withConnect {
 		a.Say("  Connect  %s, with the user in %s", c.ports.workers("")[0], workerUsersPath(c.dir))

@@ -21,11 +21,13 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
+// devPort is the default of --port.
+const devPort = 9092
+
 // devFlags are the flags of dev.
 type devFlags struct {
 	data           string
 	port, httpPort int // of the first node; the others have those after it
-	nativePort     uint16
 	registryPort   uint16
 	catalogPort    uint16
 	consolePort    uint16
@@ -55,16 +57,13 @@ func Dev(a *shell.App) *cobra.Command {
 			"--console-port fixes it and gives each node one; --set console.listener= disables it.\n\n" +
 			"The schema registry is at the URLs printed as Schemas: port 8081, or any free port if that is in use\n" +
 			"and for further nodes. --registry-port fixes them; --set schema.registry.listeners= disables it.\n\n" +
-			"Go actors (transport/protoclient, transport/native) connect to the address printed as Native. It has\n" +
-			"port 9787, or any free port if that is in use or --port is not 9092. --native-port fixes it.\n" +
-			"They can also use the Kafka address, which is where SASL and TLS apply.",
+			"Go actors (transport/protoclient, transport/native) connect to the Kafka address.",
 		Example: "  troupe dev\n  troupe dev --nodes 3\n  troupe dev --topics orders:6,payments --data /tmp/try\n  troupe dev --set connect.enable=true",
 	}
 	f := cmd.Flags()
 	f.StringVar(&d.data, "data", diagnose.DefaultDataDir, "keep data in this `DIR`")
 	f.IntVar(&d.port, "port", devPort, "port of the Kafka listener")
 	f.IntVar(&d.httpPort, "http-port", 9644, "port of health and metrics")
-	f.Uint16Var(&d.nativePort, "native-port", 0, "`PORT` for native Go clients; 0 chooses one")
 	f.Uint16Var(&d.registryPort, "registry-port", 0, "`PORT` of the first node's schema registry; 0 chooses one")
 	f.Uint16Var(&d.catalogPort, "catalog-port", 0, "`PORT` of the first node's Iceberg catalog; 0 chooses one")
 	f.Uint16Var(&d.consolePort, "console-port", 0, "`PORT` of the first node's web console; 0 chooses one")
@@ -95,12 +94,8 @@ func runDev(a *shell.App, ctx context.Context, d *devFlags) error {
 		if err := createTopics(ctx, first, topics); err != nil {
 			return err
 		}
-		native, err := d.serveNative(all)
-		if err != nil {
-			return err
-		}
 		brokers[0].worker.start(first.KafkaAddresses())
-		banner(a, d, brokers[0].worker, native, all, time.Since(began))
+		banner(a, d, brokers[0].worker, all, time.Since(began))
 		return nil
 	})
 	var p *problem.Error
@@ -150,7 +145,7 @@ func createTopics(ctx context.Context, n *node.Node, topics []protocol.NewTopic)
 }
 
 // banner says what runs and what to try, in lines to copy.
-func banner(a *shell.App, d *devFlags, worker *inside, native string, all []*node.Node, took time.Duration) {
+func banner(a *shell.App, d *devFlags, worker *inside, all []*node.Node, took time.Duration) {
 	if a.Quiet {
 		return
 	}
@@ -174,7 +169,6 @@ func banner(a *shell.App, d *devFlags, worker *inside, native string, all []*nod
 	a.Say("  Console  %s", consoleURLs(all))
 	a.Say("  Schemas  %s", serviceURLs(all, registrySetting))
 	a.Say("  Iceberg  %s", serviceURLs(all, catalogSetting))
-	a.Say("  Native   %s", native)
 	if worker != nil {
 		a.Say("  Connect  %s", worker.settings["listeners"])
 	}

@@ -69,8 +69,7 @@ func (s devService) onFreePorts(b *config.Broker) string {
 // unclaimed returns a default port, or 0 if a flag asks for it.
 func (d *devFlags) unclaimed(port int) int {
 	firstPorts := []int{
-		d.port, d.port + peerPortsApart, d.httpPort, int(d.nativePort), int(d.registryPort), int(d.consolePort),
-		int(d.catalogPort),
+		d.port, d.port + peerPortsApart, d.httpPort, int(d.registryPort), int(d.consolePort), int(d.catalogPort),
 	}
 	covers := func(first int) bool { return first <= port && port < first+d.nodes }
 	if strings.Contains(strings.Join(d.set, " "), fmt.Sprint(":", port)) || slices.ContainsFunc(firstPorts, covers) {

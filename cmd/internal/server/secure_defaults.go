@@ -15,7 +15,7 @@ import (
 var pendingSecret = rand.Text()
 
 // readFirst reads the settings before --secure adds its own. It assumes those that the user's settings can require:
-// super.users needs an authorizer, and an authorizer or peer.client.secret needs a peer.secret.
+// super.users needs an authorizer, and an authorizer needs a peer.secret.
 func (o *startOptions) readFirst() (*config.Broker, error) {
 	if !o.secure {
 		return o.read()

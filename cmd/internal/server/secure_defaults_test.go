@@ -13,7 +13,7 @@ func TestSecureAcceptsSettingsThatNeedItsOwn(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, setting := range []string{"super.users=User:a", "allow.everyone.if.no.acl.found=false",
-		"peer.client.secret=c", "peer.secret=own", "authorizer.class.name=" + config.StandardAuthorizer} {
+		"peer.secret=own", "authorizer.class.name=" + config.StandardAuthorizer} {
 		start := startOptions{secure: true, set: []string{"log.dirs=" + data, "peer.listeners=a.test:9095", setting}}
 		check := start
 		if _, err := check.foresee(); err != nil {

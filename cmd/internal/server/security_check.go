@@ -124,10 +124,6 @@ func doorsOf(b *config.Broker) (out doorRows) {
 			r.Who = "nodes with peer.secret.accepted"
 			out = append(out, r.judged(encrypted, "").keptBy(b, "peer.secret.accepted"))
 		}
-		if b.Peer.Clients != "" {
-			r.Who, r.May = "applications that have the peer.client.secret, as "+b.String("peer.client.principal"), mayClients(b)
-			out = append(out, r.judged(encrypted, "").keptBy(b, "peer.client.secret"))
-		}
 	}
 	if b.HTTPListener != "" {
 		r := doorRow{Door: "http.listener " + b.HTTPListener, From: reach(b.HTTPListener), Who: anybody, May: "see health and metrics, which name topics and groups", State: doorOK}

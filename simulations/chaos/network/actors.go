@@ -13,11 +13,11 @@ import (
 
 // actorClient is an application made of actors.
 func (w *world) actorClient() (*native.Client, error) {
-	var peers []string
+	var brokers []string
 	for _, p := range w.places {
-		peers = append(peers, p.Peers)
+		brokers = append(brokers, p.Clients)
 	}
-	return native.Connect(w.ctx, native.Config{Addresses: peers})
+	return native.Connect(w.ctx, native.Config{Addresses: brokers})
 }
 
 // actorsWrite produces one record after the other with a native producer until ctx ends.

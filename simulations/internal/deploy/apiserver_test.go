@@ -31,7 +31,7 @@ const (
 		external: {addresses: ["a.test:9092", "b.test:9092", "c.test:9092"], annotations: {dns: "{host}"},
 		externalTrafficPolicy: Local, loadBalancerClass: example.com/lb,
 		sourceRanges: [192.0.2.0/24]}, metrics: {serviceMonitor: {enabled: true, labels: {release: "y"}}},
-		secretConfig: {peer.client.secret: {name: s, key: k}}, secretMounts: ["1"], podLabels: {a: "no"},
+		secretConfig: {ssl.key.password: {name: s, key: k}}, secretMounts: ["1"], podLabels: {a: "no"},
 		podAnnotations: {a: "1e3"}, nodeSelector: {a: "true"}, tolerations: [{operator: Exists}],
 		imagePullSecrets: [{name: s}]`
 
