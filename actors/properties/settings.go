@@ -18,7 +18,7 @@ func Settings(text string) ([]Entry, error) { return parse(text, true) }
 func SettingsMap(text string) (map[string]string, error) { return byKey(Settings(text)) }
 
 // verbatim matches the keys whose bytes must not be reinterpreted: a broker would lose its data or its peers.
-var verbatim = regexp.MustCompile(`^((metadata\.)?log\.dirs?|peer\.(client\.)?secret(\.accepted)?)$`)
+var verbatim = regexp.MustCompile(`^((metadata\.)?log\.dirs?|peer\.secret(\.accepted)?)$`)
 
 // splitSetting splits and cleans a logical line. The text that follows it is rest.
 func splitSetting(line, rest string) (key, value string, err error) {

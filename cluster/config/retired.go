@@ -1,9 +1,14 @@
 package config
 
+const noPeerClients = "peer.listeners serves only brokers; connect native clients to a Kafka listener as a user, " +
+	"then delete this setting"
+
 // retired has the broker settings that troupe has removed, each with its upgrade step. Any value stops the start.
 var retired = map[string]string{
 	"config.environment.format": "KAFKA_ variables are always Java properties text; if it was literal, rename each " +
 		"one that has a backslash or a line break to its TROUPE_ form; then delete this setting",
+	"peer.client.principal": noPeerClients,
+	"peer.client.secret":    noPeerClients,
 	"schema.registry.config.ignore.nulls": "a null in PUT /config always removes its setting; make clients omit the " +
 		"fields that they want to keep, then delete this setting",
 	"ssl.client.certificate.strict": "key usage and name constraints always apply; reissue the client certificates " +

@@ -1,8 +1,5 @@
 package config
 
-const noPeerClients = "peer.listeners serves only brokers; connect native clients to a Kafka listener as a user, " +
-	"then remove the setting"
-
 // peerKeys concern the other nodes of the cluster. They are all ours: Kafka's brokers find each other by the voters of their controller.
 var peerKeys = []Key{
 	{Name: "peer.listeners", Type: String, Default: "", Valid: address, Enforced: true,
@@ -19,10 +16,6 @@ var peerKeys = []Key{
 		Doc: "Whether a node with a peer.secret refuses nodes without one; false only while the secret is introduced."},
 	{Name: "peer.security.protocol.mixed", Type: Boolean, Default: "false", Enforced: true,
 		Doc: "Whether peer.listeners accepts both TLS and plaintext, while peer.security.protocol is changed."},
-	{Name: "peer.client.secret", Type: Password, Null: true, Restricts: noPeerClients,
-		Doc: "Secret of native clients on peer.listeners."},
-	{Name: "peer.client.principal", Type: String, Null: true, Restricts: noPeerClients,
-		Doc: "Principal of native clients on peer.listeners."},
 	{Name: "native.clients.enable", Type: Boolean, Default: "true", Enforced: true,
 		Doc: "Whether native Go clients may use the Kafka listeners, where they authenticate like Kafka clients."},
 	{Name: "peer.join", Type: List, Default: "", Valid: addresses, Enforced: true,
