@@ -47,7 +47,7 @@ LINKFLAGS  = $(if $(LINKED),-toolexec '"$(CURDIR)/.ci/link-cache" "$(abspath $(L
 CONNECTED   := $(addprefix ./simulations/compat/,connect pipelines)
 TABLES      := ./simulations/compat/iceberg
 CONSOLE     := ./simulations/compat/console
-FAULTS      := $(addprefix ./simulations/,chaos/... process wire)
+FAULTS      := $(addprefix ./simulations/,chaos/... process internal/wire)
 CLIENTS      = $(filter-out $(shell $(GO) list -find $(CONNECTED) $(TABLES) $(CONSOLE)), \
 	$(shell $(GO) list -find ./simulations/compat/...))
 INTEGRATION := ./simulations/compat/... $(FAULTS)
@@ -86,7 +86,7 @@ GUIDED    ?=
 # which takes longer than all else, and the example is tested in a process of its own.
 UNWATCHED := actors/streams/disk cmd/example
 # These start no goroutines themselves, and have long property tests.
-UNWATCHED += actors/record cluster/raft cluster/placement cluster/controller partition/compaction
+UNWATCHED += actors/record cluster/raft cluster/placement cluster/controller partition/internal/compaction
 UNWATCHED += transport/schemaregistry/state
 LAYERS    := ./actors/... ./partition/... ./cluster/... ./group/... ./transport/... ./cmd/...
 watched    = $(filter-out $(addprefix %/,$(UNWATCHED)),$(shell .ci/concurrent $1))

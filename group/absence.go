@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // absence is the time between the failure of a child and its return. The others go on.

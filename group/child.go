@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/incident"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // heldMax bounds the commands that a child holds back while records of its machine are under way: as many as leaders of partitions may ask

@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/offsets"
 	"github.com/troupe-broker/troupe/group/share"
-	"github.com/troupe-broker/troupe/group/step"
 )
 
 // allocated is how many bytes f takes, whether it keeps them or not.

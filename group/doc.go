@@ -40,7 +40,7 @@
 //	population        groups, transactional ids, and what members say, of a node: group.coordinator.max.groups and the like
 //	                  (beyond it idle transactional IDs are evicted, and large users are refused)
 //	sharePartitionsMax  what share sessions name, and share-partitions, of a node: beyond it ShareSessionLimitReached
-//	commitSizeMax     bytes of the records of one offset commit: beyond it InvalidCommitOffsetSize, as for one that repeats a long id too often (group/step)
+//	commitSizeMax     bytes of the records of one offset commit: beyond it InvalidCommitOffsetSize, as for one that repeats a long id too often (group/internal/step)
 //	IndivisibleMax    bytes of records that must be in the log together (package step): beyond it GroupMaxSizeReached
 //
 // # Non-obvious

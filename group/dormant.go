@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/internal/eviction"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/txn"
 )
 

@@ -3,8 +3,8 @@ package group
 import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/offsets"
-	"github.com/troupe-broker/troupe/group/step"
 	"github.com/troupe-broker/troupe/group/whole"
 )
 

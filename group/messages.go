@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/offsets"
-	"github.com/troupe-broker/troupe/group/step"
 )
 
 // control is embedded in what host, shards and children say to each other. A full mailbox must not refuse it, as its sender waits for the

@@ -10,12 +10,12 @@ import (
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/incident"
-	"github.com/troupe-broker/troupe/group/classic"
-	"github.com/troupe-broker/troupe/group/consumer"
+	"github.com/troupe-broker/troupe/group/internal/classic"
+	"github.com/troupe-broker/troupe/group/internal/consumer"
+	"github.com/troupe-broker/troupe/group/internal/step"
+	"github.com/troupe-broker/troupe/group/internal/tasks"
 	"github.com/troupe-broker/troupe/group/offsets"
 	"github.com/troupe-broker/troupe/group/share"
-	"github.com/troupe-broker/troupe/group/step"
-	"github.com/troupe-broker/troupe/group/tasks"
 	"github.com/troupe-broker/troupe/partition"
 )
 

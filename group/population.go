@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/capacity"
 	"github.com/troupe-broker/troupe/cluster/capacity/shared"
 	"github.com/troupe-broker/troupe/cluster/incident"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/txn"
 	"github.com/troupe-broker/troupe/group/whole"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/capacity"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/offsets"
-	"github.com/troupe-broker/troupe/group/step"
 	"github.com/troupe-broker/troupe/group/whole"
 	"github.com/troupe-broker/troupe/partition"
 )

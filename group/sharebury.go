@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
-	"github.com/troupe-broker/troupe/group/delivery"
+	"github.com/troupe-broker/troupe/group/internal/delivery"
 	"github.com/troupe-broker/troupe/partition"
 )
 

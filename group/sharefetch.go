@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/acl"
-	"github.com/troupe-broker/troupe/group/delivery"
+	"github.com/troupe-broker/troupe/group/internal/delivery"
 	"github.com/troupe-broker/troupe/partition"
 )
 

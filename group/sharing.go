@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/capacity/shared"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
-	"github.com/troupe-broker/troupe/group/delivery"
+	"github.com/troupe-broker/troupe/group/internal/delivery"
 	"github.com/troupe-broker/troupe/group/internal/isolation"
 )
 

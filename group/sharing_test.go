@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/capacity/shared"
-	"github.com/troupe-broker/troupe/group/delivery"
+	"github.com/troupe-broker/troupe/group/internal/delivery"
 )
 
 func emptyPlace() *sharesPlace {

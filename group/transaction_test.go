@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // producer is a transactional client.

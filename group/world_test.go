@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/group"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/simulations/sim"
 )

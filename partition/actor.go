@@ -10,11 +10,11 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/remote/uploader"
+	"github.com/troupe-broker/troupe/partition/internal/replica"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/verification"
 	"github.com/troupe-broker/troupe/partition/internal/view"
-	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
-	"github.com/troupe-broker/troupe/partition/verification"
 )
 
 // turnBytesMax ends the collecting of a turn early: a longer write would hold up acknowledgements without saving system calls.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/partition/compaction"
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
+	"github.com/troupe-broker/troupe/partition/internal/compaction"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 

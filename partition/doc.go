@@ -2,8 +2,8 @@
 // routing table by which everybody else finds a partition without asking anyone.
 //
 // What it decides: when a log is flushed (keeper.go), when its producers are written down (snapshot.go) and its start moves (logstart.go), what a node does
-// with a partition whose log failed (host.go) or is wanted in another log directory (future.go). What it does not decide: how what waits is flushed together (partition/flushing),
-// what a replica takes, answers and shows (partition/replica), idempotence (partition/producer), anything about files (partition/storage).
+// with a partition whose log failed (host.go) or is wanted in another log directory (future.go). What it does not decide: how what waits is flushed together (partition/internal/flushing),
+// what a replica takes, answers and shows (partition/internal/replica), idempotence (partition/producer), anything about files (partition/storage).
 //
 // A partition's actor (actor.go) has two halves. The machine, replica.Machine, has the role: it is given what is asked of the partition and
 // decides. The keeper has the log, and does to it what any role needs. The actor passes on what the one wants of the other.

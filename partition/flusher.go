@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
-	"github.com/troupe-broker/troupe/partition/flushing"
+	"github.com/troupe-broker/troupe/partition/internal/flushing"
 	"github.com/troupe-broker/troupe/partition/internal/tail"
 	"github.com/troupe-broker/troupe/partition/storage"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/partition/flushing"
+	"github.com/troupe-broker/troupe/partition/internal/flushing"
 	"github.com/troupe-broker/troupe/partition/internal/tail"
 	"github.com/troupe-broker/troupe/partition/storage"
 )

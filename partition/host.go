@@ -16,10 +16,10 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/tail"
+	"github.com/troupe-broker/troupe/partition/internal/verification"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
-	"github.com/troupe-broker/troupe/partition/verification"
 )
 
 // HostConfig is what a partition host is made of.

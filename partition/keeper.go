@@ -11,12 +11,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
+	"github.com/troupe-broker/troupe/partition/internal/replica"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/verification"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/producer"
-	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
-	"github.com/troupe-broker/troupe/partition/verification"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/replica"
 	"github.com/troupe-broker/troupe/partition/producer"
-	"github.com/troupe-broker/troupe/partition/replica"
 )
 
 // FuzzMirroredBatches: whatever headers batches have whose checksums are right, they are refused or taken, and the replica goes on.

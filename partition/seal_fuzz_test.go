@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
-	"github.com/troupe-broker/troupe/partition/replica"
+	"github.com/troupe-broker/troupe/partition/internal/replica"
 )
 
 func FuzzSeal(f *testing.F) {

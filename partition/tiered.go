@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/remote/catalog"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/remote/uploader"
+	"github.com/troupe-broker/troupe/partition/internal/replica"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
-	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 

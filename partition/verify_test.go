@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/partition/verification"
+	"github.com/troupe-broker/troupe/partition/internal/verification"
 )
 
 var coordinatorPID = actors.NewPID("test", "coordinator")

@@ -2,7 +2,7 @@
 //
 // It decides what the records of Kafka's metadata log come to (State) and what of that a new cluster begins with (State.Move). It does not decide whether
 // a topic, a setting or a rule is valid: what Kafka has is put to cluster/controller like the request of a client, and what that refuses is left behind, with
-// the reason; only no ACL is. Where the files are and what becomes of records is cmd/adopt's.
+// the reason; only no ACL is. Where the files are and what becomes of records is cmd/internal/adopt's.
 //
 // For several brokers (State.MoveCluster) it also compares the replicas' logs, and decides how much of each is adopted
 // and which begin in the ISR (Placement).

@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // retentionMax is the longest retention that a time in milliseconds still holds, far beyond anybody's patience.

@@ -2,7 +2,7 @@
 //
 // What it decides: which rows of a commit are stored and how, which commit counts when several race with a transaction, what a reader
 // who wants stable offsets may see, and when offsets expire. What it does not decide: who may commit, that is the group's protocol
-// (group/classic, group/consumer), and whether a topic exists, which is said in the rows (protocol.CommitOffset.Code).
+// (classic, consumer), and whether a topic exists, which is said in the rows (protocol.CommitOffset.Code).
 //
 // # Commits under way
 //

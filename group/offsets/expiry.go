@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/mutation"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // Expiry is when the offsets of a group expire. An offset is retained from its commit or from the end of the last

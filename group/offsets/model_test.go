@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // logged is one record of the model's log: an offset, a tombstone (no value), or the marker of a transaction (no key).

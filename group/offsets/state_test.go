@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 var at0 = step.Now{Wall: time.UnixMilli(1_700_000_000_000)}

@@ -1,8 +1,8 @@
 // Package share is the rules of one share group (KIP-932) at its coordinator: who its members are and which partitions each shall fetch from, and
 // what is stored of its share-partitions.
 //
-// It does not decide which record goes to whom: that is with the leaders of the partitions (group/delivery), which have the coordinator store what
-// they decided. It is pure: a Group belongs to one actor, and changes its hard state only in Replay (group/step). Opening and saving the state of a
+// It does not decide which record goes to whom: that is with the leaders of the partitions (group/internal/delivery), which have the coordinator store what
+// they decided. It is pure: a Group belongs to one actor, and changes its hard state only in Replay (group/internal/step). Opening and saving the state of a
 // share-partition goes beside its steps, as offset commits do: Beside and Committed.
 //
 // # Members

@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // kafkaRecord takes batches as first offset, last offset, state and delivery count.

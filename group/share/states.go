@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // Beside decides OpenShare and SaveShare, at any time but while the group is removed or altered. If it leaves records, Committed must be called with the same m once

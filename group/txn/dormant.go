@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // An ID is not evicted until its producer has been silent for one of these times.

@@ -3,7 +3,7 @@ package txn
 import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // end decides EndTransaction. Source: TransactionCoordinator.endTransaction, endTransactionWithTV1.

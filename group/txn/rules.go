@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // initialize decides InitTransactions. Like its siblings it returns a code to refuse with, None if it answered, and false if the

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 func TestTranscripts(t *testing.T) {

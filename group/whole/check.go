@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/classic"
-	"github.com/troupe-broker/troupe/group/consumer"
+	"github.com/troupe-broker/troupe/group/internal/classic"
+	"github.com/troupe-broker/troupe/group/internal/consumer"
+	"github.com/troupe-broker/troupe/group/internal/tasks"
 	"github.com/troupe-broker/troupe/group/offsets"
 	"github.com/troupe-broker/troupe/group/share"
-	"github.com/troupe-broker/troupe/group/tasks"
 )
 
 // CheckRecord returns why a coordinator would skip a record of __consumer_offsets, or nil.

@@ -2,7 +2,7 @@ package whole
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
+	"github.com/troupe-broker/troupe/group/internal/step"
 )
 
 // describe answers for a group of the protocol that was asked for. Source: GroupMetadataManager.describeGroups,

@@ -1,9 +1,9 @@
-// Package whole is one whole group: its members by either protocol (group/classic, group/consumer), and its committed offsets
+// Package whole is one whole group: its members by either protocol (group/internal/classic, group/internal/consumer), and its committed offsets
 // (group/offsets).
 //
 // It decides what neither of them can alone: by which protocol the group goes, and how it changes from one to the other; who may commit,
 // fetch and delete offsets; whether the group exists, and how it is described, listed and deleted; when offsets expire, and the group with
-// them. It is a pure machine in the sense of group/step. Offset commits go beside its steps, by Commit and Committed; and
+// them. It is a pure machine in the sense of group/internal/step. Offset commits go beside its steps, by Commit and Committed; and
 // Replay is told where a record stands and of which transaction it is, because offsets depend on that.
 //
 // # Protocols

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/offsets"
-	"github.com/troupe-broker/troupe/group/step"
 )
 
 // FuzzCommands gives one group the commands of all protocols, with whatever in their fields, while appends succeed, fail or take their time. It can read every record

@@ -5,9 +5,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/classic"
+	"github.com/troupe-broker/troupe/group/internal/classic"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/offsets"
-	"github.com/troupe-broker/troupe/group/step"
 )
 
 // asMembers answers for members; a group that nobody ever joined answers like an empty classic one.

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/classic"
-	"github.com/troupe-broker/troupe/group/consumer"
+	"github.com/troupe-broker/troupe/group/internal/classic"
+	"github.com/troupe-broker/troupe/group/internal/consumer"
+	"github.com/troupe-broker/troupe/group/internal/tasks"
 	"github.com/troupe-broker/troupe/group/offsets"
 	"github.com/troupe-broker/troupe/group/share"
-	"github.com/troupe-broker/troupe/group/tasks"
 )
 
 // Versions of keys in __consumer_offsets, which tell the kinds of records apart. Source: CoordinatorRecordType.

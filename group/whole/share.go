@@ -2,8 +2,8 @@ package whole
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/group/internal/step"
 	"github.com/troupe-broker/troupe/group/share"
-	"github.com/troupe-broker/troupe/group/step"
 )
 
 // stepShare lets the machine of a share group decide, which is made for the first who joins or says where it begins. A group of another protocol stays one, also without

@@ -2,8 +2,8 @@ package whole
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/step"
-	"github.com/troupe-broker/troupe/group/tasks"
+	"github.com/troupe-broker/troupe/group/internal/step"
+	"github.com/troupe-broker/troupe/group/internal/tasks"
 )
 
 // stepTasks lets the machine of a streams group decide, which is made for the first who joins. A group of consumers without members becomes one, and keeps its offsets: an

@@ -13,12 +13,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
-	"github.com/troupe-broker/troupe/group/classic"
-	"github.com/troupe-broker/troupe/group/consumer"
+	"github.com/troupe-broker/troupe/group/internal/classic"
+	"github.com/troupe-broker/troupe/group/internal/consumer"
+	"github.com/troupe-broker/troupe/group/internal/step"
+	"github.com/troupe-broker/troupe/group/internal/tasks"
 	"github.com/troupe-broker/troupe/group/offsets"
 	"github.com/troupe-broker/troupe/group/share"
-	"github.com/troupe-broker/troupe/group/step"
-	"github.com/troupe-broker/troupe/group/tasks"
 )
 
 // Records stay under way until "append" or "fail" says what became of the oldest. The cluster has the topics t and u, of one partition each.

@@ -2,11 +2,11 @@ package whole
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/classic"
-	"github.com/troupe-broker/troupe/group/consumer"
+	"github.com/troupe-broker/troupe/group/internal/classic"
+	"github.com/troupe-broker/troupe/group/internal/consumer"
+	"github.com/troupe-broker/troupe/group/internal/step"
+	"github.com/troupe-broker/troupe/group/internal/tasks"
 	"github.com/troupe-broker/troupe/group/share"
-	"github.com/troupe-broker/troupe/group/step"
-	"github.com/troupe-broker/troupe/group/tasks"
 )
 
 // Founds reports whether a command makes the group that it names, if there is none.

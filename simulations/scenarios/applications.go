@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/sim"
-	"github.com/troupe-broker/troupe/simulations/workload"
 	"github.com/troupe-broker/troupe/transport/peer/peertest"
 )
 

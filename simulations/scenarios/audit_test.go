@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/simulations/check"
-	"github.com/troupe-broker/troupe/simulations/workload"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 )
 
 // What a node acknowledged is on its medium when the answer comes, unless it had a reason to let go of it on the way. Of cluster seed 31.

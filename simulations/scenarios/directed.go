@@ -4,8 +4,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/sim"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // scenario is a plan bent towards one kind of trouble. The seed still draws everything the shape leaves alone.

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	broker "github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition"
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 	"github.com/troupe-broker/troupe/simulations/sim"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/api"

@@ -13,9 +13,9 @@ import (
 // unitKills are the mutations that no known seed kills, with the reason and the unit test that does.
 var unitKills = map[mutation.Mutation]struct{ pkg, test string }{
 	// A segment remembers its failed sync and fails the next drain, which keeps the journal too.
-	mutation.JournalGoesOn: {"partition/flushing", "TestTranscripts"},
+	mutation.JournalGoesOn: {"partition/internal/flushing", "TestTranscripts"},
 	// Needs a failed sync or a power loss between a drain and a concurrent sync.
-	mutation.DrainAlone: {"partition/flushing", "TestTranscripts"},
+	mutation.DrainAlone: {"partition/internal/flushing", "TestTranscripts"},
 	// Needs an election that loses acknowledged records, and no other rule that reports the loss.
 	mutation.ElectionUnrecorded: {"cluster/controller", "TestElectionsThatMayLoseRecordsAreRecorded"},
 	// Needs restored voters, and a broker with later metadata whose records no other rule protects.
@@ -23,11 +23,11 @@ var unitKills = map[mutation.Mutation]struct{ pkg, test string }{
 	// Needs two leaders with different records at the same offsets, and the older one elected again.
 	mutation.StrangeEpochAgrees: {"partition/internal/replication", "TestFollowerWithAnEpochThatTheLeaderLacks"},
 	// Needs a follower's progress in flight while its leader is replaced, truncated and elected again.
-	mutation.ProgressOfAnyEpoch: {"partition/replica", "TestProgressOfAnEarlierEpochCommitsNothing"},
+	mutation.ProgressOfAnyEpoch: {"partition/internal/replica", "TestProgressOfAnEarlierEpochCommitsNothing"},
 	// Needs a refused ISR change that arrives after another decision and the next request.
-	mutation.AnswerOfAnyQuestion: {"partition/replica", "TestAnAnswerIsNotThatToTheNextQuestion"},
+	mutation.AnswerOfAnyQuestion: {"partition/internal/replica", "TestAnAnswerIsNotThatToTheNextQuestion"},
 	// The feeder repeats the followers' progress after every ISR change, which advances the high watermark too.
-	mutation.WatermarkAfterShrink: {"partition/replica", "TestShrinkingTheISRAdvancesTheHighWatermark"},
+	mutation.WatermarkAfterShrink: {"partition/internal/replica", "TestShrinkingTheISRAdvancesTheHighWatermark"},
 }
 
 // TestMutationsAreKilled replays the recorded seed of each mutation with and without it. A change to the broker can

@@ -10,9 +10,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/storage"
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/sim"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // node is one broker of the cluster: a machine, whose disk and clocks outlive the processes on it. Whatever ends a process, another one

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/sim"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // Plan is what a seed draws before anything runs: which faults there are and how often, how large things are, how fast. Zero means

@@ -15,8 +15,8 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	broker "github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/group"
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/sim"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // Bounds of the phases, in virtual time.

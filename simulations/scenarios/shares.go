@@ -4,8 +4,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/sim"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // Shares is Swarm or Cluster with members of share groups.

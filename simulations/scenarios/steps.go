@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 )
 
 // leadership is one epoch of one partition: it has one leader (I-LEADER1).

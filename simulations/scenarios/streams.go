@@ -5,8 +5,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/sim"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // Streams is Cluster, of three nodes, with instances of a streams application (actors/streams/ensemble), which die, stand still and are cut off like nodes.

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	broker "github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition"
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 	"github.com/troupe-broker/troupe/simulations/sim"
 )
 

@@ -19,14 +19,14 @@ var pure = []string{
 	"partition/internal/removal", "partition/internal/remote/tiering", "partition/internal/backup/points",
 	"cluster/capacity", "group/internal/eviction", "actors/client/internal/dispatch",
 	"group/internal/isolation", "partition/internal/replication/window", "partition/internal/iomode",
-	"partition/flushing", "partition/producer", "partition/replica", "partition/space",
-	"partition/storage/format", "partition/verification",
+	"partition/internal/flushing", "partition/producer", "partition/internal/replica", "partition/space",
+	"partition/storage/format", "partition/internal/verification",
 	"cluster/acl", "cluster/config", "cluster/controller", "cluster/image", "cluster/incident", "cluster/kraft", "cluster/placement", "cluster/quota",
-	"group/classic", "group/consumer", "group/delivery", "group/offsets", "group/assignor", "group/share", "group/tasks", "group/txn", "group/whole",
+	"group/internal/classic", "group/internal/consumer", "group/internal/delivery", "group/offsets", "group/internal/assignor", "group/share", "group/internal/tasks", "group/txn", "group/whole",
 	"cmd/internal/container", "cmd/internal/demo/verifier",
 	"actors/connect/iceberg/internal/format", "actors/connect/iceberg/internal/rules",
 	"actors/connect/internal/copymark",
-	"partition/status", "simulations/model",
+	"partition/status", "simulations/internal/model",
 	"cluster/condition", "cluster/internal/demotion",
 }
 
@@ -43,8 +43,8 @@ var grants = []struct{ where, what, why string }{
 	{"actors/batches/produce.go", "chan", "franz-go calls promises on its own goroutines"},
 	{"actors/connect/mirror/exact_lost.go", "ProduceSync", "the producer is not idempotent"},
 	{"cmd/internal/clitest", "ProduceSync", "it prepares data for tests"},
-	{"transport/admin/browse/transaction.go", "ProduceSync", "the producer is closed when the context ends"},
-	{"transport/admin/browse/write.go", "ProduceSync", "the producer allows cancellation"},
+	{"transport/internal/browse/transaction.go", "ProduceSync", "the producer is closed when the context ends"},
+	{"transport/internal/browse/write.go", "ProduceSync", "the producer allows cancellation"},
 	{"actors/batches/gaps.go", "sync.Mutex", "franz-go's group callbacks run on its own goroutines"},
 	{"actors/mutation/on.go", "os", "reads TEST_MUTATION, only with the build tag mutate"},
 	{"actors/schema/codec", "sync.RWMutex", "a client library: its callers share the schema cache"},
@@ -85,7 +85,7 @@ var threaded = []string{
 // singleFile narrows threaded again: these are below one of them and stay single-threaded all the same.
 var singleThreaded = []string{
 	"transport/schemaregistry/state", // not listed as pure, because it imports the store for its types
-	"actors/record", "actors/codec", "actors/protocol", "actors/mutation", "transport/kafka/api", "transport/peer", "simulations/model", "simulations/check", "simulations/workload",
+	"actors/record", "actors/codec", "actors/protocol", "actors/mutation", "transport/kafka/api", "transport/peer", "simulations/internal/model", "simulations/internal/check", "simulations/internal/workload",
 }
 
 // earthly are the packages that may ask the operating system for time, chance, files and sockets (actors/actortest: for transcripts);

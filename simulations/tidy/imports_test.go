@@ -66,13 +66,13 @@ var rooms = map[string][]string{
 	"actors/connect/transform": {"actors/connect", "actors/connect/convert", "actors/pattern"},
 	"actors/connect/secret":    {"actors/connect", "actors/env/bounded", "actors/pattern", "actors/properties"},
 	"actors/connect/rest":      {"actors/connect", "actors/connect/secret", "actors/connect/task", "actors/connect/worker", "actors/env/bounded", "actors/properties"},
-	"actors/connect/debezium": {"actors/connect", "actors/connect/internal/copymark",
+	"actors/connect/internal/debezium": {"actors/connect", "actors/connect/internal/copymark",
 		"actors/connect/internal/placeholder", "actors/pattern"},
-	"actors/connect/postgres": {"actors/connect", "actors/connect/debezium", "actors/connect/internal/refresh",
+	"actors/connect/postgres": {"actors/connect", "actors/connect/internal/debezium", "actors/connect/internal/refresh",
 		"actors/env/bounded", "actors/pattern"},
-	"actors/connect/mysql": {"actors/connect", "actors/connect/debezium", "actors/connect/internal/refresh",
-		"actors/connect/mysql/packets", "actors/env/bounded"},
-	"actors/connect/sql": {"actors/connect", "actors/connect/mysql/packets", "actors/env/bounded",
+	"actors/connect/mysql": {"actors/connect", "actors/connect/internal/debezium", "actors/connect/internal/refresh",
+		"actors/connect/internal/packets", "actors/env/bounded"},
+	"actors/connect/sql": {"actors/connect", "actors/connect/internal/packets", "actors/env/bounded",
 		"actors/connect/internal/compare", "actors/connect/internal/placeholder", "actors/pattern"},
 	"actors/connect/file": {"actors/connect", "actors/connect/convert", "actors/env/bounded"},
 	"actors/connect/web":  {"actors/connect", "actors/connect/convert"},
@@ -80,9 +80,9 @@ var rooms = map[string][]string{
 		"actors/connect/internal/parquet",
 		"actors/env/bounded", "actors/internal/s3client"},
 	"actors/connect/generator": {"actors/connect", "actors/connect/convert"},
-	"actors/connect/protobuf": {"actors/connect", "actors/connect/internal/protomessage", "actors/env/bounded",
+	"actors/connect/internal/protobuf": {"actors/connect", "actors/connect/internal/protomessage", "actors/env/bounded",
 		"actors/schema"},
-	"actors/connect/registry": {"actors/connect", "actors/connect/internal/jsonschema", "actors/connect/protobuf",
+	"actors/connect/registry": {"actors/connect", "actors/connect/internal/jsonschema", "actors/connect/internal/protobuf",
 		"actors/env/bounded", "actors/schema", "actors/schema/codec", "actors/schema/frame"},
 
 	"actors/connect/internal/jsonschema": {"actors/connect", "actors/connect/convert", "actors/schema"},
@@ -187,7 +187,7 @@ func TestMachinesAndDevicesDoNotKnowTheirShell(t *testing.T) {
 }
 
 func TestPurePackagesImportPurePackages(t *testing.T) {
-	vocabulary := []string{"actors/protocol", "actors/invariant", "actors/mutation", "actors/record", "actors/codec", "group/step"}
+	vocabulary := []string{"actors/protocol", "actors/invariant", "actors/mutation", "actors/record", "actors/codec", "group/internal/step"}
 	tr := load(t)
 	for _, f := range tr.files {
 		if f.test || !slices.Contains(pure, f.pkg) {

@@ -37,7 +37,7 @@ var processWideExceptions = map[string]string{
 	"transport/internal/profiles: runtime.GC":    "the client requests it with gc=1",
 	"actors/actortest: flag.Bool":                "-rewrite is part of its interface",
 	"actors/fuzztest: runtime.GC":                "it measures the memory of a fuzz target",
-	"simulations/wire: os.Unsetenv":              "it removes its own variable in a process that it started",
+	"simulations/internal/wire: os.Unsetenv":     "it removes its own variable in a process that it started",
 }
 
 // ownsProcess reports whether a package runs only under cli.Main, which takes over the process.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/schema/codec"
-	"github.com/troupe-broker/troupe/transport/admin/browse"
 	"github.com/troupe-broker/troupe/transport/admin/decoders"
+	"github.com/troupe-broker/troupe/transport/internal/browse"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/troupe-broker/troupe/transport/admin/browse"
+	"github.com/troupe-broker/troupe/transport/internal/browse"
 )
 
 const recordsPath = "/topics/t/records"

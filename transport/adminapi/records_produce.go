@@ -10,9 +10,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/actors/schema/frame"
-	"github.com/troupe-broker/troupe/transport/admin/browse"
 	"github.com/troupe-broker/troupe/transport/admin/recordjson"
 	"github.com/troupe-broker/troupe/transport/admin/schemas"
+	"github.com/troupe-broker/troupe/transport/internal/browse"
 )
 
 const produceBodyMax = 32 << 20

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/simulations/troupetest"
-	"github.com/troupe-broker/troupe/transport/admin/browse"
+	"github.com/troupe-broker/troupe/transport/internal/browse"
 )
 
 // recordsFixture has the topic t.

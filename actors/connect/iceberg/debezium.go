@@ -12,9 +12,9 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
 	"github.com/troupe-broker/troupe/actors/connect/internal/placeholder"
 )

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/jsondoc"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 const mongoConnector = "mongodb"

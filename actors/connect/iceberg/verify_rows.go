@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
 	"github.com/troupe-broker/troupe/actors/connect/internal/compare"
 	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // pairing gives the events of a database table and the rows of its copy one layout, as the writer would. A column

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 func TestVerifyComparesJSONColumnsByValue(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/mysql/packets"
+	"github.com/troupe-broker/troupe/actors/connect/internal/packets"
 )
 
 // readBuffer is how much is read of a connection at once.

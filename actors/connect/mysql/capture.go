@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // capture implements connect.Plugin.Capture.

@@ -13,7 +13,7 @@ import (
 	wire "github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // tableName is a table of a database.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // relation is a table, as the catalog or the log describes it. Both must come to the same events.

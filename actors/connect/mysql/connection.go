@@ -19,7 +19,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/packet"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/mysql/packets"
+	"github.com/troupe-broker/troupe/actors/connect/internal/packets"
 	"github.com/troupe-broker/troupe/actors/env/bounded"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )

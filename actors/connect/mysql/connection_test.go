@@ -16,7 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
-	fake "github.com/troupe-broker/troupe/actors/connect/mysql/packets/packetstest"
+	fake "github.com/troupe-broker/troupe/actors/connect/internal/packets/packetstest"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/testkit"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 var keys = slices.Concat(debezium.Keys,

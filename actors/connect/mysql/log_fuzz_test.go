@@ -18,7 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/internal/refresh"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 )

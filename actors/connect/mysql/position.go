@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // firstEvent is where it is in each file of the log, behind a magic number.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // rowReader reads a table as a snapshot does, on a connection of its own, and without the binlog.

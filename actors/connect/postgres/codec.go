@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // Names of schemas, which tell readers what a value means. Source: io.debezium.data.

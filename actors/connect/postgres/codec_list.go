@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // list is an array of what element reads. The elements of an array with more than one dimension follow each other.

@@ -8,7 +8,7 @@ import (
 	"uuid"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // typeParameters tell the type of a column, with its length and scale as JDBC has them. Source: TypeInfoCache of pgjdbc.

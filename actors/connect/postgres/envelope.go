@@ -2,7 +2,7 @@ package postgres
 
 import (
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // Fields of sourceSchema that each event has its own of.

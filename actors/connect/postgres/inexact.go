@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // inexact is debezium.Column.Inexact for a type: it names what Debezium's form of a value loses.

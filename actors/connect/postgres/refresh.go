@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/internal/refresh"
 )
 

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // rowReader reads a table as a snapshot does, on a connection of its own, and without a slot.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/protobuf"
+	"github.com/troupe-broker/troupe/actors/connect/internal/protobuf"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	schemas "github.com/troupe-broker/troupe/actors/schema"
 	"github.com/troupe-broker/troupe/actors/schema/frame"

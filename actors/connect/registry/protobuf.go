@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/protobuf"
+	"github.com/troupe-broker/troupe/actors/connect/internal/protobuf"
 	"github.com/troupe-broker/troupe/actors/schema"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/actors/schema/frame"

@@ -21,7 +21,7 @@ func TestProtobufByAFileAndByARegistry(t *testing.T) {
 	registry.SeedSchema("money", 1, 3, sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message Money { string amount = 1; }`})
 	registry.SeedSchema("t-value", 1, 7, sr.Schema{Type: sr.TypeProtobuf, References: []sr.SchemaReference{{Name: "money.proto", Subject: "money", Version: 1}},
 		Schema: `syntax = "proto3"; import "money.proto"; message Key { int32 id = 1; } message Order { map<string, string> tags = 1; message Line { Money price = 2; } }`})
-	const file = "../protobuf/testdata/order.proto"
+	const file = "../internal/protobuf/testdata/order.proto"
 	for _, x := range []struct {
 		config connect.Config
 		bytes  []byte

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	fake "github.com/troupe-broker/troupe/actors/connect/mysql/packets/packetstest"
+	fake "github.com/troupe-broker/troupe/actors/connect/internal/packets/packetstest"
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
 

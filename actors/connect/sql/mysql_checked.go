@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/troupe-broker/troupe/actors/connect/mysql/packets"
+	"github.com/troupe-broker/troupe/actors/connect/internal/packets"
 )
 
 // checked makes connections to MySQL whose driver reads no more than package packets lets it.

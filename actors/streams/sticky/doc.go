@@ -1,5 +1,5 @@
 // Package sticky decides which member of a group works on which task of a stream processor, and who keeps copies of its stores. It is the one rule for that: a
-// coordinator asks it for streams groups (group/tasks), and the leader of a classic group does (actors/streams/instance). It does not know how tasks get
+// coordinator asks it for streams groups (group/internal/tasks), and the leader of a classic group does (actors/streams/instance). It does not know how tasks get
 // from one member to another. It is pure.
 //
 // Active tasks are spread evenly over the members. A task stays where it was as far as that allows, and else goes to somebody who has its stores. Standby copies

@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cmd/adopt"
+	"github.com/troupe-broker/troupe/cmd/internal/adopt"
 	"github.com/troupe-broker/troupe/cmd/internal/providers"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/display"

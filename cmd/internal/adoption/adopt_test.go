@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/kraft"
-	"github.com/troupe-broker/troupe/cmd/adopt"
+	"github.com/troupe-broker/troupe/cmd/internal/adopt"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 )
 

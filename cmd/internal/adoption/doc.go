@@ -1,2 +1,2 @@
-// Package adoption is troupe adopt: its arguments, its output and the start commands. cmd/adopt does the work.
+// Package adoption is troupe adopt: its arguments, its output and the start commands. cmd/internal/adopt does the work.
 package adoption

@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cmd/adopt"
+	"github.com/troupe-broker/troupe/cmd/internal/adopt"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cmd/adopt"
+	"github.com/troupe-broker/troupe/cmd/internal/adopt"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )

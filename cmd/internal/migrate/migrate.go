@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
-	"github.com/troupe-broker/troupe/cmd/adopt"
+	"github.com/troupe-broker/troupe/cmd/internal/adopt"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/migrate"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/delivery"
+	"github.com/troupe-broker/troupe/group/internal/delivery"
 )
 
 // Load is what a member holds. The values are ordered, and are sent to other brokers.

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/partition/compaction"
+	"github.com/troupe-broker/troupe/partition/internal/compaction"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )

@@ -3,7 +3,7 @@ package cleaner
 import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/partition/compaction"
+	"github.com/troupe-broker/troupe/partition/internal/compaction"
 	"github.com/troupe-broker/troupe/partition/producer"
 	"github.com/troupe-broker/troupe/partition/storage"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replica"
 	"github.com/troupe-broker/troupe/partition/internal/view"
-	"github.com/troupe-broker/troupe/partition/replica"
 )
 
 // ThrottlePause is how long replicas wait at a time that have to: so late is it noticed that more may go, or that the settings are others.

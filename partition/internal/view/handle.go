@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/partition/replica"
+	"github.com/troupe-broker/troupe/partition/internal/replica"
 )
 
 // Handle is one incarnation of a partition replica on this node: where to send to and what to read. Look it up in the Table for

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 )
 
 // story is what clients of a broker saw of one partition. Offsets 0 and 1 are plain records; 2 and 3 a committed transaction with its marker; 4 and 5 an aborted one;

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/simulations/chaos"
-	"github.com/troupe-broker/troupe/simulations/wire"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 )
 
 // fault is one way to break something. What strike returns ends it; the note says whom it struck.

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 )
 
 //go:embed Clients.java

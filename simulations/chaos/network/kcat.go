@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 )
 
 // kcatLine has records written as partition, offset and value.

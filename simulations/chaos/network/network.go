@@ -28,8 +28,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/simulations/chaos"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 	"github.com/troupe-broker/troupe/simulations/process"
-	"github.com/troupe-broker/troupe/simulations/wire"
 )
 
 // Config of one run.

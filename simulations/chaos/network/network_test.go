@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/simulations/internal/need"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 	"github.com/troupe-broker/troupe/simulations/process"
-	"github.com/troupe-broker/troupe/simulations/wire"
 )
 
 func TestMain(m *testing.M) { os.Exit(wire.Main(m.Run)) }

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-broker/troupe/simulations/internal/faultydisk"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 	"github.com/troupe-broker/troupe/simulations/process"
-	"github.com/troupe-broker/troupe/simulations/wire"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 	"github.com/troupe-broker/troupe/simulations/process"
-	"github.com/troupe-broker/troupe/simulations/wire"
 )
 
 // faults end by themselves. Health must then pass again without an operator.

@@ -20,8 +20,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 	"github.com/troupe-broker/troupe/simulations/process"
-	"github.com/troupe-broker/troupe/simulations/wire"
 )
 
 type options struct {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/troupe-broker/troupe/simulations/wire"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 )
 
 // The hosts. Host 0 has the clients, the operator, MinIO and PostgreSQL.

@@ -9,8 +9,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 	"github.com/troupe-broker/troupe/simulations/process"
-	"github.com/troupe-broker/troupe/simulations/wire"
 )
 
 const (

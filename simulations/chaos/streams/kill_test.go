@@ -24,9 +24,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/streams/disk"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
 	"github.com/troupe-broker/troupe/actors/testkit"
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
+	"github.com/troupe-broker/troupe/simulations/internal/workload"
 	"github.com/troupe-broker/troupe/simulations/process"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // The inputs of the smoke application.

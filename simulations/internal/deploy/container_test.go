@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/simulations/wire"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 )
 
 // As in the Dockerfile.

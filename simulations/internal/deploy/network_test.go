@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/troupe-broker/troupe/simulations/wire"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 )
 
 func TestMain(m *testing.M) { os.Exit(wire.Main(m.Run)) }

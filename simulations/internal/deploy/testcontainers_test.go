@@ -18,7 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
-	"github.com/troupe-broker/troupe/simulations/wire"
+	"github.com/troupe-broker/troupe/simulations/internal/wire"
 )
 
 // module is how a Kafka module of Testcontainers starts a container. The command waits for a script, which the module

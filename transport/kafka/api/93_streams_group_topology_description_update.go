@@ -10,7 +10,7 @@ import (
 // StreamsGroupTopologyDescriptionUpdate: v0. A member of a streams group says which steps its topology has, when the answer to a heartbeat asked for that (KIP-1331).
 //
 // Behaviour:
-//   - The coordinator keeps it (group/tasks): no plugin is needed, and none is used.
+//   - The coordinator keeps it (group/internal/tasks): no plugin is needed, and none is used.
 //   - It takes the right to read the group, as a heartbeat does, and none to the topics that are named.
 //
 // Source: KafkaApis.handleStreamsGroupTopologyDescriptionUpdate, GroupCoordinatorService.throwIfStreamsGroupTopologyDescriptionUpdateInvalid.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // Job asks a connector for the next rows of a table, in the order of its key.

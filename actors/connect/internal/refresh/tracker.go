@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 // Name identifies a table of a database.

@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/internal/copymark"
+	"github.com/troupe-broker/troupe/actors/connect/internal/debezium"
 )
 
 var orders = Name{"public", "orders"}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/partition/compaction"
+	"github.com/troupe-broker/troupe/partition/internal/compaction"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )

@@ -1,6 +1,6 @@
 // Package ledger records what producers have sent, and compares every copy of those records with that.
 //
-// Records are open until Settle has judged them against their partition's log with the checkers of simulations/check.
+// Records are open until Settle has judged them against their partition's log with the checkers of package check.
 // The committed ones are then the truth, which Compare holds against later reads of the log, and against tables,
 // mirrors and restore points. So the cost of the checkers does not grow with the length of a run.
 package ledger
@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 )
 
 // Partition names a partition. A restored topic has the name of its original, and another ID.

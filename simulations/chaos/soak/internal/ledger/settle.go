@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/simulations/check"
+	"github.com/troupe-broker/troupe/simulations/internal/check"
 )
 
 // Log is a partition, read to its end while no transaction was open.
