@@ -73,7 +73,8 @@ func TestAGlobalRowThatCannotBeReadEndsWhoNeedsIt(t *testing.T) {
 
 func TestAGlobalTableOfAnotherApplicationIsRefused(t *testing.T) {
 	b := NewBuilder("app")
-	JoinGlobal(From(b, lefts), GlobalTableFrom(NewBuilder("other"), rights), named, func(v, _ string) string { return v })
+	JoinGlobal(From(b, lefts), GlobalTableFrom(NewBuilder("other"), rights), named,
+		func(v, _ string) string { return v })
 	if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), "global table rights does not belong to application app") {
 		t.Errorf("it says %v", err)
 	}

@@ -34,7 +34,8 @@ func TestJSON(t *testing.T) {
 
 func TestCheckEscapes(t *testing.T) {
 	for text, want := range map[string]error{
-		`"\ud800"`: ErrSurrogate, `"\udc00"`: ErrSurrogate, `["\ud800\u0041"]`: ErrSurrogate, `"\ud800\n"`: ErrSurrogate,
+		`"\ud800"`: ErrSurrogate, `"\udc00"`: ErrSurrogate, `["\ud800\u0041"]`: ErrSurrogate,
+		`"\ud800\n"`:           ErrSurrogate,
 		`{"a":1,"a":"\ud800"}`: ErrSurrogate, `"\ud83d\ude00"`: nil, `"\\ud800"`: nil, `{"a":"\u0041","a":1}`: nil,
 	} {
 		if _, err := CheckEscapes([]byte(text)); err != want {

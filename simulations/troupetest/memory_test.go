@@ -30,7 +30,8 @@ func TestTimeIsVirtualInABubble(t *testing.T) {
 		if got := shop.PollFetches(t.Context()).Records(); len(got) != 1 || string(got[0].Value) != "coffee" || time.Since(began) < 2*time.Minute {
 			t.Errorf("%v after %v", got, time.Since(began))
 		}
-		application, err := native.Connect(t.Context(), native.Config{Addresses: cluster.Bootstrap(), Env: cluster.Env()})
+		application, err := native.Connect(t.Context(),
+			native.Config{Addresses: cluster.Bootstrap(), Env: cluster.Env()})
 		if err == nil {
 			err = application.Close(t.Context())
 		}

@@ -40,14 +40,16 @@ func (a *application) commit(m protocol.CommitOffsets) []protocol.Code {
 }
 
 func TestCommitsOfApplicationsAreCheckedLikeOthers(t *testing.T) {
-	a := newApplication(t, troupetest.Set("super.users", "User:admin"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
+	a := newApplication(t, troupetest.Set("super.users", "User:admin"),
+		troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
 	rule := kadm.NewACLs().Allow("User:applications").AllowHosts().Topics("t", "none").Groups("g").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
 	if r, err := kadm.NewClient(a.kafka).CreateACLs(a.ctx, rule); err != nil || r[0].Err != nil {
 		t.Fatal(r, err)
 	}
 	m := protocol.CommitOffsets{
 		Member: protocol.Member{GroupID: "g"}, Generation: -1, ProducerID: protocol.NoProducerID, ProducerEpoch: -1, Retention: -1,
-		Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID()}, {Topic: "t", Partition: 1 << 30}, {Topic: "none"}},
+		Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID()},
+			{Topic: "t", Partition: 1 << 30}, {Topic: "none"}},
 	}
 	if got := a.commit(m); !reflect.DeepEqual(got, []protocol.Code{protocol.None, protocol.UnknownTopicOrPartition, protocol.UnknownTopicOrPartition}) {
 		t.Errorf("a group would keep positions without end, in partitions that there are not: %v", got)
@@ -61,7 +63,8 @@ func TestCommitsOfApplicationsAreCheckedLikeOthers(t *testing.T) {
 func TestAnAnswerDoesNotGrowByNamingAPartitionOften(t *testing.T) {
 	a := newApplication(t)
 	group, note := protocol.Member{GroupID: "g"}, strings.Repeat("n", 4096)
-	a.commit(protocol.CommitOffsets{Member: group, Generation: -1, ProducerID: protocol.NoProducerID, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID(), Metadata: note}}})
+	a.commit(protocol.CommitOffsets{Member: group, Generation: -1, ProducerID: protocol.NoProducerID, Retention: -1,
+		Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID(), Metadata: note}}})
 	rows := a.router(&protocol.FetchOffsets{Member: group, Generation: -1, Wanted: slices.Repeat([]protocol.WantedOffset{{Topic: "t"}}, 1000)}).(*protocol.OffsetsFetched).Offsets
 	told := 0
 	for _, row := range rows {
@@ -115,7 +118,8 @@ func (n nonsense) fill(v reflect.Value) {
 // and they can read what they wrote. STRANGERS=1 says fifty times as much.
 func TestNonsenseOfAnApplicationEndsNoActor(t *testing.T) {
 	a := newApplication(t, troupetest.Set("offsets.topic.num.partitions", "1"), troupetest.Set("transaction.state.log.num.partitions", "1"))
-	commit := protocol.CommitOffsets{Member: protocol.Member{GroupID: "g"}, Generation: -1, ProducerID: -1, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID()}}}
+	commit := protocol.CommitOffsets{Member: protocol.Member{GroupID: "g"}, Generation: -1, ProducerID: -1,
+		Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t", TopicID: a.topicID()}}}
 	loaded := func() {
 		if got := a.commit(commit); got[0] != protocol.None {
 			t.Fatal(got)

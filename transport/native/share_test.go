@@ -213,7 +213,8 @@ func TestShareLocksAreRenewedBesideAKafkaConsumer(t *testing.T) {
 	a.enqueue(2, 2)
 	w := a.worker(1)
 	held := next[*client.Acquired](w)
-	other, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), asAdmin, kgo.ShareGroup("g"), kgo.ConsumeTopics("q"))
+	other, err := kgo.NewClient(kgo.SeedBrokers(a.cluster.Bootstrap()...), asAdmin,
+		kgo.ShareGroup("g"), kgo.ConsumeTopics("q"))
 	if err != nil {
 		t.Fatal(err)
 	}

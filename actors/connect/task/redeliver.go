@@ -14,7 +14,8 @@ func runSinkWithRedelivery(ctx context.Context, s Spec) error {
 		if !errors.Is(err, connect.ErrRedeliver) {
 			return err
 		}
-		s.Log.Warn("the sink lost uncommitted records; restarting at the committed offsets", "error", err, "after", pause)
+		s.Log.Warn("the sink lost uncommitted records; restarting at the committed offsets",
+			"error", err, "after", pause)
 		s.retry(err)
 		if !sleep(ctx, pause) {
 			return nil

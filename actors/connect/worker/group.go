@@ -96,7 +96,8 @@ func (g *group) run(ctx context.Context) {
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), g.between+time.Second)
 		defer cancel()
 		if err := g.remove(leaving, id); err != nil {
-			g.log.Warn("cannot leave the group; the rebalance waits for the session timeout", "group", g.id, "error", err)
+			g.log.Warn("cannot leave the group; the rebalance waits for the session timeout",
+				"group", g.id, "error", err)
 		}
 	}
 }

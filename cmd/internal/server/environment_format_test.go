@@ -66,7 +66,8 @@ func TestALostBackslashStopsTheStartIfItChangesAccessOrDirectories(t *testing.T)
 }
 
 func TestRetiredSettingsInVariablesStopTheStart(t *testing.T) {
-	for _, variable := range []string{"TROUPE_CONFIG_ENVIRONMENT_FORMAT=literal", "KAFKA_CONFIG_ENVIRONMENT_FORMAT=auto",
+	for _, variable := range []string{"TROUPE_CONFIG_ENVIRONMENT_FORMAT=literal",
+		"KAFKA_CONFIG_ENVIRONMENT_FORMAT=auto",
 		"KAFKA_LISTENER_NAME_PLAINTEXT_SSL_CLIENT_CERTIFICATE_STRICT=false"} {
 		b, said := readVariables(variable)
 		if b != nil || strings.Count(said, "then delete this setting") != 1 {
