@@ -41,7 +41,7 @@ type BackupReport struct {
 
 	Restores []status.RestoreProgress `json:"restores" nullable:"false" doc:"in the order of their starts"`
 
-	Brokers  []BackupBroker `json:"brokers" nullable:"false" doc:"empty for Apache Kafka and earlier releases"`
+	Brokers  []BackupBroker `json:"brokers" nullable:"false" doc:"empty for Apache Kafka"`
 	Missing  []MissingNode  `json:"missing_nodes,omitempty" doc:"nodes whose status is unknown"`
 	Time     int64          `json:"time" doc:"the latest of the brokers' clocks, in Unix milliseconds"`
 	Redacted bool           `json:"redacted,omitempty" doc:"names, URLs and reasons need DESCRIBE on the cluster"`

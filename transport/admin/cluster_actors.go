@@ -47,7 +47,7 @@ type MissingNode struct {
 	Error string `json:"error"`
 }
 
-const otherBrokers = "the broker is Apache Kafka or an earlier release of troupe"
+const otherBrokers = "the broker is Apache Kafka"
 
 // ListActors has the brokers count messages for one second. It needs DESCRIBE on the cluster, and omits the actors of
 // resources that the principal may not describe. It succeeds if at least one of the selected nodes responds.

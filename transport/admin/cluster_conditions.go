@@ -17,7 +17,7 @@ type ConditionReport struct {
 	Found []condition.Found
 	// Unstable are the partitions in which an open transaction holds the last stable offset.
 	Unstable []Selection
-	// Checked counts the brokers that have reported. Apache Kafka and earlier releases do not.
+	// Checked counts the brokers that have reported. Apache Kafka does not.
 	Checked int
 	Missing []MissingNode
 }

@@ -32,7 +32,7 @@ type PartitionLoad struct {
 }
 
 // LoadReports returns the gossiped load of the unfenced brokers, as one broker sees it. It needs DESCRIBE on the
-// cluster. The map is empty if that broker is Apache Kafka or an earlier release.
+// cluster. The map is empty if that broker is Apache Kafka.
 func (c *Client) LoadReports(ctx context.Context) (map[protocol.NodeID]placement.Report, error) {
 	out := map[protocol.NodeID]placement.Report{}
 	_, load, err := c.describeBrokers(ctx)

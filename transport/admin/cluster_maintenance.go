@@ -12,10 +12,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
-	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // Maintenance is the start or end of a node's maintenance, planned or applied.
@@ -119,12 +117,6 @@ func (c *Client) readMaintenance(ctx context.Context, node int32, enable bool) (
 	m = Maintenance{Node: node, Enabled: enable, Sole: []SoleReplica{}}
 	m.current, m.leavesISR = slices.Contains(load.Maintenance, node), slices.Contains(load.OutsideISR, node)
 	for _, b := range cluster.Brokers {
-		if _, level, _ := tagged.Release(&b); level < image.LevelRecovery {
-			return m, &problem.Error{
-				What: "maintenance mode is not supported", Next: "upgrade all nodes, then run 'troupe cluster upgrade'",
-				Why: fmt.Sprintf("node %d runs an earlier release", b.NodeID),
-			}
-		}
 		if b.NodeID != node && (b.IsFenced || slices.Contains(load.Maintenance, b.NodeID)) {
 			m.absent = append(m.absent, b.NodeID)
 		}

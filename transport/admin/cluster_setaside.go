@@ -48,7 +48,7 @@ type SetAsideReport struct {
 	Copies   []SetAsideCopy `json:"copies"`
 	Rollback string         `json:"metadata_rollback,omitempty" doc:"the value of metadata.rollback.detected"`
 	Missing  []MissingNode  `json:"missing_nodes,omitempty" doc:"nodes whose copies may be missing from the list"`
-	Checked  int            `json:"checked_nodes" doc:"0 for Apache Kafka and earlier releases"`
+	Checked  int            `json:"checked_nodes" doc:"0 for Apache Kafka"`
 
 	Elections []UncleanElection `json:"unclean_elections,omitempty" doc:"see 'troupe cluster accept-loss'"`
 }

@@ -22,7 +22,7 @@ import (
 
 // TieringReport is the state of tiered storage on the brokers.
 type TieringReport struct {
-	Brokers  []TieringBroker  `json:"brokers" doc:"empty for Apache Kafka and earlier releases"`
+	Brokers  []TieringBroker  `json:"brokers" doc:"empty for Apache Kafka"`
 	Problems []TieringProblem `json:"problems"`
 	Missing  []MissingNode    `json:"missing_nodes,omitempty" doc:"nodes whose status is unknown"`
 	Move     *TieringMove     `json:"move,omitempty" doc:"absent unless the store is being moved"`

@@ -83,8 +83,8 @@ func readLevels(ctx context.Context, c *Client) (u Upgrade, err error) {
 		n := UpgradeNode{ID: b.NodeID, State: map[bool]string{true: NodeFenced, false: NodeReady}[b.IsFenced]}
 		var told bool
 		if n.Build, n.Level, told = tagged.Release(b); !told || u.Level == 0 {
-			return u, &problem.Error{What: "the brokers do not report their feature levels", Why: "they run Apache Kafka, or a troupe release without feature levels",
-				Next: "first restart all troupe nodes with the new release; for Apache Kafka use kafka-features.sh"}
+			return u, &problem.Error{What: "the brokers do not report their feature levels", Why: "they run Apache Kafka",
+				Next: "use kafka-features.sh"}
 		}
 		if u.Newest == 0 || n.Level < u.Newest {
 			u.Newest = n.Level

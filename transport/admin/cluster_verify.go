@@ -94,7 +94,7 @@ func (c *Client) verifyReplicas(ctx context.Context, topics []string, progress f
 		return v.report, &problem.Error{
 			What: "verification found " + display.Count(v.report.Faults, "fault"), Kind: problem.Unhealthy,
 			Why:  "these replicas could not be read; the others are intact",
-			Next: "troupe cluster health; brokers of release 97e47132 or earlier must be upgraded first",
+			Next: "troupe cluster health",
 		}
 	}
 	return v.report, &problem.Error{

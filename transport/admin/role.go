@@ -67,12 +67,12 @@ func (c *Client) CheckRoles(ctx context.Context) error {
 		return err
 	}
 	for _, f := range resp.SupportedFeatures {
-		if f.Name == image.LevelFeature && f.MaxVersion >= image.LevelRoles {
+		if f.Name == image.LevelFeature {
 			return nil
 		}
 	}
 	return &problem.Error{
-		What: "this cluster does not enforce roles", Why: "it is not troupe, or an earlier release",
+		What: "this cluster does not enforce roles", Why: "it is not troupe",
 		Next: "name users in the ACLs instead",
 	}
 }

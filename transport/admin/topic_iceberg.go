@@ -75,7 +75,7 @@ type IcebergReport struct {
 	HiddenStopped int
 }
 
-// DescribeIceberg returns the Iceberg tables of some topics, or of all. Apache Kafka and earlier releases have none.
+// DescribeIceberg returns the Iceberg tables of some topics, or of all. Apache Kafka has none.
 func (c *Client) DescribeIceberg(ctx context.Context, topics ...string) (out IcebergReport, _ error) {
 	list := c.describeBrokersHedged(ctx)
 	if list.err != nil && problem.IsUnsupported(list.err) {

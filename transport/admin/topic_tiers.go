@@ -41,26 +41,26 @@ func (c *Client) inObjectStore(ctx context.Context, configs kadm.ResourceConfigs
 	if len(others) == 0 {
 		return topics, nil
 	}
-	restored, err := storedAmong(ctx, c, others)
+	restored, err := c.storedAmong(ctx, others)
 	return append(topics, restored...), err
 }
 
 // storedAmong asks a broker which of some topics use the object store.
-func storedAmong(ctx context.Context, broker kmsg.Requestor, topics []string) ([]string, error) {
+func (c *Client) storedAmong(ctx context.Context, topics []string) ([]string, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	tagged.TieringRequest.Set(&req.UnknownTags, tagged.TieringQuery{Among: topics})
-	resp, err := req.RequestWith(ctx, broker)
+	resp, err := req.RequestWith(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	result, err := tagged.TieringResponse.Get(&resp.UnknownTags)
-	if result == nil { // an earlier release
+	if result == nil {
 		return nil, err
 	}
 	return result.InStore, nil
 }
 
-// addTiers adds the offsets and sizes of tiered topics. Their failure is no error, because older brokers lack them.
+// addTiers adds the offsets and sizes of tiered topics. Their failure is no error, because Apache Kafka may lack them.
 func (views TopicDescriptions) addTiers(ctx context.Context, all *offsetLister, configs kadm.ResourceConfigs) {
 	l := &offsetLister{client: all.client, topics: kadm.TopicDetails{}, failed: maps.Clone(all.failed)}
 	stored, _ := all.client.inObjectStore(ctx, configs)
@@ -69,7 +69,7 @@ func (views TopicDescriptions) addTiers(ctx context.Context, all *offsetLister, 
 	}
 	local, last := l.list(ctx, localStartTimestamp, false), l.list(ctx, lastTieredTimestamp, false)
 	offset := func(listed kadm.ListedOffsets, topic string, partition int32) *int64 {
-		if o, _ := listed.Lookup(topic, partition); o.Timestamp > 0 { // an older broker has searched by time
+		if o, _ := listed.Lookup(topic, partition); o.Timestamp > 0 { // an old Apache Kafka has searched by time
 			return new(int64(-1))
 		}
 		return new(offsetIn(listed, topic, partition))

@@ -84,8 +84,8 @@ func clusterNodes(a *shell.App) *cobra.Command {
 			"Kafka lists fenced brokers from version 4.0. An unreachable node is not fenced but does not respond;\n" +
 			"without a majority of the voters, no node can be fenced.\n\n" +
 			"Disk usage, client traffic and the busiest partition come from gossip and are a few seconds old;\n" +
-			"-o json lists more partitions. Load and maintenance need DESCRIBE on the cluster. Apache Kafka and\n" +
-			"earlier releases report neither.",
+			"-o json lists more partitions. Load and maintenance need DESCRIBE on the cluster. Apache Kafka\n" +
+			"reports neither.",
 	}
 	return shell.PrintsTable(a, cmd, clusterNodesTable, func(ctx context.Context, _ []string) (admin.Nodes, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Nodes, error) {

@@ -14,7 +14,7 @@ import (
 
 // observed is what the brokers have recorded of open connections.
 type observed struct {
-	// reported is false for Apache Kafka, earlier releases, and principals without DESCRIBE on the cluster.
+	// reported is false for Apache Kafka, and for principals without DESCRIBE on the cluster.
 	reported bool
 	// complete says that every node has reported all that matches, so what is absent has not happened.
 	complete    bool

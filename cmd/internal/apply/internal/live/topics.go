@@ -58,26 +58,7 @@ func (c *Cluster) readTopics(ctx context.Context, q Query, s *plan.State) error 
 			}
 		}
 	}
-	return errors.Join(append(errs, c.addBrokerDefaults(ctx, q, s), c.addRestoredAtRisk(ctx, q, s))...)
-}
-
-// addRestoredAtRisk examines the topics whose remote records the input would delete.
-func (c *Cluster) addRestoredAtRisk(ctx context.Context, q Query, s *plan.State) (err error) {
-	rule := configrules.Topic(config.RemoteEnable)
-	var ending []string
-	for _, t := range q.Want.Topics {
-		before, after := s.Topics[t.Name].Config[rule.Key].Value, t.Config[rule.Key].Text
-		if !t.Absent && after != "" && rule.Risk(before, after).Harm == configrules.Deletes {
-			ending = append(ending, t.Name)
-		}
-	}
-	if len(ending) > 0 && s.Level > 0 {
-		s.RestoredAtRisk, err = c.Kafka.RestoredAtRisk(ctx, ending)
-	}
-	if denied(err) { // such a caller could always turn tiering off
-		return nil
-	}
-	return err
+	return errors.Join(append(errs, c.addBrokerDefaults(ctx, q, s))...)
 }
 
 // addBrokerDefaults reads a broker's settings if a topic is about to lose one that they explain. Kafka does not list

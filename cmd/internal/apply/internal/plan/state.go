@@ -20,8 +20,6 @@ type State struct {
 	Reserved map[string]bool
 	// TiersNewTopics says that the brokers set remote.storage.enable themselves, or may do so.
 	TiersNewTopics bool
-	// RestoredAtRisk are the topics whose restored records the input would make an older controller delete.
-	RestoredAtRisk []string
 	// Inherited has the values that the resources in Settings have without their own, as far as they are known.
 	Inherited map[manifest.ID]configrules.Values
 

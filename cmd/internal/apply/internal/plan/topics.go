@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -62,10 +61,6 @@ func (p *planner) createTopic(t manifest.Topic) {
 func (p *planner) updateTopic(t manifest.Topic, now Topic) {
 	change := func(step Step, op any, fields []Field) Change {
 		return Change{Step: step, Action: Update, ID: topicID(t.Name), At: t.At, Op: op, Fields: fields}
-	}
-	if slices.Contains(p.have.RestoredAtRisk, t.Name) {
-		p.refuse(t.At, "topic %s may be restored, and a broker of an earlier release would delete its restored "+
-			"records when tiering is turned off; upgrade all brokers first", t.Name)
 	}
 	if op, fields := p.compare(topicID(t.Name), t.Config, now.Config); len(fields) > 0 {
 		c := change(stepTopicConfigs, op, fields)
