@@ -211,7 +211,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 		}
 		go func() {
 			if err := n.httpd.Serve(l); err != nil {
-				n.log.Error("the HTTP listener stopped", slog.String("address", l.Addr().String()), slog.Any("err", err))
+				n.log.Error("the HTTP listener stopped", slog.String("address", l.Addr().String()), slog.Any("error", err))
 			}
 		}()
 	}

@@ -327,7 +327,7 @@ func (s *Secured) admit(ctx context.Context, n *node.Node, log *slog.Logger) err
 	go s.renew(ctx, log)
 	if s.unlisted != nil {
 		log.Warn("cannot list the network interfaces: the broker's certificate lacks their addresses",
-			slog.Any("err", s.unlisted), slog.Any("hosts", s.hosts),
+			slog.Any("error", s.unlisted), slog.Any("hosts", s.hosts),
 			slog.String("next", "name the host in advertised.listeners, or allow AF_NETLINK for the service"))
 	}
 	if s.password != "" {
