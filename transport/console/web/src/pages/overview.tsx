@@ -129,8 +129,8 @@ function Activity() {
   if (history.error?.status === 409) {
     return (
       <Empty title="Charts are not available for this cluster">
-        Apache Kafka and earlier releases of troupe keep no history of throughput, latency, lag or disk usage.{" "}
-        <a href="/groups">Groups</a> shows the current lag.
+        Apache Kafka keeps no history of throughput, latency, lag or disk usage. <a href="/groups">Groups</a> shows the
+        current lag.
       </Empty>
     );
   }
