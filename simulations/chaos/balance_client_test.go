@@ -28,12 +28,12 @@ type balanceTrial struct {
 	client     *kgo.Client
 	admin      *kadm.Client
 	replicas   int
-	ledger     *ledger
+	ledger     *acks
 	partitions kadm.PartitionDetails // as of the last refresh
 }
 
 func startBalanceTrial(t *testing.T, brokers []process.Subject, replicas int16, set map[string]string) *balanceTrial {
-	b := &balanceTrial{t: t, brokers: brokers, replicas: int(replicas), ledger: newLedger(1, balancePartitions)}
+	b := &balanceTrial{t: t, brokers: brokers, replicas: int(replicas), ledger: newAcks(1, balancePartitions)}
 	var err error
 	b.cluster, err = process.StartAll(brokers, t.TempDir(), set)
 	b.must(err)
@@ -131,7 +131,7 @@ func (b *balanceTrial) imbalance() float64 {
 	defer b.ledger.mu.Unlock()
 	led, busiest := map[int32]int{}, 0
 	for i, p := range b.partitions {
-		led[p.Leader] += len(b.ledger.partitions[i])
+		led[p.Leader] += b.ledger.partitions[i].Acked()
 		busiest = max(busiest, led[p.Leader])
 	}
 	return float64(busiest*len(b.brokers)) / float64(b.ledger.n)
@@ -162,7 +162,7 @@ func (b *balanceTrial) underLoad(weights []int, f func()) {
 	f()
 	stop()
 	b.must(<-produced)
-	cfg := Config{Subjects: b.brokers, Partitions: balancePartitions, Producers: 1}
+	cfg := Config{Subjects: b.brokers, Partitions: balancePartitions}
 	read, problems, err := readBack(b.t.Context(), cfg, b.ledger)
 	b.must(err)
 	for _, problem := range problems {

@@ -61,7 +61,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if resp, err := kadm.NewClient(admin).CreateTopic(ctx, cfg.Partitions, cfg.Replicas, nil, topic); err != nil || resp.Err != nil {
 		return Result{}, errors.Join(err, resp.Err)
 	}
-	ledger := newLedger(cfg.Producers, cfg.Partitions)
+	ledger := newAcks(cfg.Producers, cfg.Partitions)
 	stop := make(chan struct{})
 	failures := make(chan error, cfg.Producers)
 	var wg sync.WaitGroup
@@ -155,7 +155,7 @@ func addrs(subjects []process.Subject) (out []string) {
 }
 
 // produce writes until stop, one record after another to every partition in turn, many in flight, and enters every acknowledgement.
-func produce(ctx context.Context, cfg Config, producer int, l *ledger, stop chan struct{}) error {
+func produce(ctx context.Context, cfg Config, producer int, l *acks, stop chan struct{}) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addrs(cfg.Subjects)...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MaxBufferedRecords(2000), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }), kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {

@@ -5,47 +5,58 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 )
 
-// ledger holds what was acknowledged: per partition, offset → who wrote it.
-type ledger struct {
+// acks holds what was acknowledged.
+type acks struct {
 	mu         sync.Mutex
-	partitions []map[int64]entry
+	producers  int
+	partitions []ledger.Bulk
 	n          int
 	silence    *Silence // by partition, of acknowledgements
 }
 
-type entry struct {
-	producer int
-	number   uint64
-}
-
-func newLedger(producers int, partitions int32) *ledger {
-	l := &ledger{partitions: make([]map[int64]entry, partitions), silence: NewSilence(int(partitions))}
-	for p := range l.partitions {
-		l.partitions[p] = map[int64]entry{}
+func newAcks(producers int, partitions int32) *acks {
+	l := &acks{producers: producers, silence: NewSilence(int(partitions))}
+	for p := range partitions {
+		l.partitions = append(l.partitions, ledger.Bulk{Partition: ledger.Partition{Topic: topic, Index: p}})
 	}
 	return l
 }
 
-func (l *ledger) acked(producer int, partition int32, number uint64, offset int64) {
+func (l *acks) id(producer int, number uint64) int64 {
+	return int64(number)*int64(l.producers) + int64(producer)
+}
+
+// identify returns the ID of a value, unless no producer can have written these bytes.
+func (l *acks) identify(v []byte) (id int64, ok bool) {
+	if len(v) < 24 {
+		return 0, false
+	}
+	producer, number := binary.BigEndian.Uint64(v), binary.BigEndian.Uint64(v[8:])
+	if producer >= uint64(l.producers) || number >= math.MaxInt64/uint64(l.producers) {
+		return 0, false
+	}
+	return l.id(int(producer), number), bytes.Equal(v, value(int(producer), number))
+}
+
+func (l *acks) acked(producer int, partition int32, number uint64, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.n++
 	l.silence.Heard(int(partition))
-	if was, ok := l.partitions[partition][offset]; ok && was != (entry{producer, number}) {
-		// kept under an impossible offset, where no read finds it: reported as lost together with the pair
-		offset = -1 - offset
-	}
-	l.partitions[partition][offset] = entry{producer, number}
+	l.partitions[partition].Ack(producer, ledger.Entry{Offset: offset, ID: l.id(producer, number)})
 }
 
-func (l *ledger) count() int {
+func (l *acks) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.n
@@ -53,10 +64,8 @@ func (l *ledger) count() int {
 
 const problemsMax = 20 // reported; more would not say more
 
-// readBack reads every partition from its beginning to its end and checks it against the ledger:
-// each acknowledged record stands at its offset with its bytes (not lost, not changed), no record stands twice (not duplicated), and
-// the numbers of one producer rise (not reordered). Since a producer's records reach one partition in order, these four suffice.
-func readBack(ctx context.Context, cfg Config, l *ledger) (read int, problems []string, err error) {
+// readBack reads every partition from its beginning to its end, and has the ledger judge it.
+func readBack(ctx context.Context, cfg Config, l *acks) (read int, problems []string, err error) {
 	complain := func(format string, args ...any) {
 		if len(problems) < problemsMax {
 			problems = append(problems, fmt.Sprintf(format, args...))
@@ -72,13 +81,6 @@ func readBack(ctx context.Context, cfg Config, l *ledger) (read int, problems []
 		return 0, nil, err
 	}
 	next := make([]int64, cfg.Partitions)
-	last := make([][]int64, cfg.Partitions) // by partition and producer: the highest number seen
-	for p := range last {
-		last[p] = make([]int64, cfg.Producers)
-		for i := range last[p] {
-			last[p][i] = -1
-		}
-	}
 	atEnd := func() bool {
 		for p := range next {
 			if end, ok := ends.Lookup(topic, int32(p)); ok && next[p] < end.Offset {
@@ -97,40 +99,19 @@ func readBack(ctx context.Context, cfg Config, l *ledger) (read int, problems []
 		fetches.EachError(func(_ string, p int32, err error) { complain("partition %d: fetch: %v", p, err) })
 		fetches.EachRecord(func(r *kgo.Record) {
 			read++
-			check(r, next, last, l, complain)
+			next[r.Partition] = r.Offset + 1
+			id, ok := l.identify(r.Value)
+			if !ok {
+				complain("partition %d offset %d: changed bytes", r.Partition, r.Offset)
+				id = -1 - r.Offset // no record has it
+			}
+			l.partitions[r.Partition].Read(ledger.Entry{Offset: r.Offset, ID: id})
 		})
 	}
-	for p, rest := range l.partitions {
-		for offset, e := range rest {
-			complain("partition %d: record %d of producer %d, acknowledged at offset %d, is lost", p, e.number, e.producer, offset)
+	for p := range l.partitions {
+		for _, problem := range l.partitions[p].Finish() {
+			complain("%v", problem)
 		}
 	}
 	return read, problems, nil
-}
-
-func check(r *kgo.Record, next []int64, last [][]int64, l *ledger, complain func(string, ...any)) {
-	p := r.Partition
-	if r.Offset != next[p] {
-		complain("partition %d: offset %d follows %d", p, r.Offset, next[p]-1)
-	}
-	next[p] = r.Offset + 1
-	if len(r.Value) < 24 {
-		complain("partition %d offset %d: a value of %d bytes that nobody wrote", p, r.Offset, len(r.Value))
-		return
-	}
-	producer, number := binary.BigEndian.Uint64(r.Value), binary.BigEndian.Uint64(r.Value[8:])
-	if producer >= uint64(len(last[p])) || !bytes.Equal(r.Value, value(int(producer), number)) {
-		complain("partition %d offset %d: changed bytes", p, r.Offset)
-		return
-	}
-	if int64(number) <= last[p][producer] {
-		complain("partition %d offset %d: record %d of producer %d after its record %d: duplicated or reordered", p, r.Offset, number, producer, last[p][producer])
-	}
-	last[p][producer] = int64(number)
-	if want, ok := l.partitions[p][r.Offset]; ok {
-		if want != (entry{int(producer), number}) {
-			complain("partition %d offset %d: record %d of producer %d where record %d of producer %d was acknowledged", p, r.Offset, number, producer, want.number, want.producer)
-		}
-		delete(l.partitions[p], r.Offset)
-	}
 }

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 )
 
 // The Java and librdkafka applications produce each line of their input, and consume in a group. These are the lines:

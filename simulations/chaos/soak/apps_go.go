@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
-	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 	"github.com/troupe-broker/troupe/transport/protoclient"
 )
 

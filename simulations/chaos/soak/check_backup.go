@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/backup"
-	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 )
 
 // backupStatus is the part of the output of `troupe backup status` that the operator needs.

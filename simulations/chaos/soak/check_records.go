@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 )
 
 var ledgerTopics = []string{orders, payments}

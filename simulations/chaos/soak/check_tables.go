@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/growth"
-	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 )
 
 // setUp starts everything, with production on a binary.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
-	"github.com/troupe-broker/troupe/simulations/chaos/soak/internal/ledger"
+	"github.com/troupe-broker/troupe/simulations/internal/ledger"
 )
 
 // patience is how long anything may take that needs no operator. It is less than the retention of the records.

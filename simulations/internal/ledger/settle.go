@@ -22,7 +22,7 @@ func (l *Ledger) Settle(logs map[Partition]Log) (committed map[string][]int64, _
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var errs []error
-	history, names := l.history(logs)
+	history, names := l.history(logs, true)
 	for _, anomaly := range history.Check() {
 		errs = append(errs, fmt.Errorf("%v: %s: %s", names[anomaly.Key], anomaly.Class, anomaly.Text))
 	}
@@ -50,8 +50,10 @@ func (l *Ledger) Settle(logs map[Partition]Log) (committed map[string][]int64, _
 	return committed, errors.Join(errs...)
 }
 
-// history has the open sends, and a final read of what the logs have gained.
-func (l *Ledger) history(logs map[Partition]Log) (*check.History, map[protocol.TopicPartition]Partition) {
+// history has the open sends, and a final read of what the logs have gained. With transactions, it has a
+// read_committed one too.
+func (l *Ledger) history(logs map[Partition]Log, transactions bool,
+) (*check.History, map[protocol.TopicPartition]Partition) {
 	h := &check.History{}
 	names := map[protocol.TopicPartition]Partition{}
 	key := func(p Partition) protocol.TopicPartition {
@@ -73,13 +75,15 @@ func (l *Ledger) history(logs map[Partition]Log) (*check.History, map[protocol.T
 	}
 	for p, log := range logs {
 		add(l.finalRead(key(p), l.next[p], log, false))
-		add(l.finalRead(key(p), l.next[p], log, true))
+		if transactions {
+			add(l.finalRead(key(p), l.next[p], log, true))
+			h.FinishedCommitted = append(h.FinishedCommitted, key(p))
+		}
 		h.Topics = append(h.Topics, check.Topic{
 			ID: key(p).Topic, Name: p.Topic, Durability: protocol.DurabilityDisk, Replicated: true, MinISR: 2,
 		})
 		h.Finished = append(h.Finished, key(p))
 	}
-	h.FinishedCommitted = h.Finished
 	return h, names
 }
 

@@ -3,6 +3,8 @@
 // Records are open until Settle has judged them against their partition's log with the checkers of package check.
 // The committed ones are then the truth, which Compare holds against later reads of the log, and against tables,
 // mirrors and restore points. So the cost of the checkers does not grow with the length of a run.
+//
+// [Bulk] feeds the same checkers for a load that is too large to keep a Send for each record.
 package ledger
 
 import (
