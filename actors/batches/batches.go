@@ -1,5 +1,6 @@
 // Package batches has what Connect, Streams and the commands add to franz-go: [Partitioner] chooses the partition of a
-// batch, [GapDetector] finds batches that were deleted before they were read, and [ProduceSync] honours a deadline.
+// batch, [GapDetector] finds batches that were deleted before they were read, [Scan] reads a range of offsets, and
+// [ProduceSync] honours a deadline.
 //
 // [Gate] keeps a producer's batches within max.message.bytes of their topics. Kafka's producer splits a batch that is
 // rejected, but franz-go fails its records. So if a topic's limit is below the producer's, the producer is given only

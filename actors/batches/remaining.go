@@ -1,6 +1,7 @@
 package batches
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 const maxTimestamp, localStartTimestamp = -3, -4
 
 const probeBytes = 64 << 10
+
+var errThrottled = errors.New("a quota withheld the partition")
 
 // Span is the offsets From up to To, exclusive, of a partition.
 type Span struct {
@@ -32,30 +35,29 @@ func (s Span) Remaining(ctx context.Context, client *kgo.Client) (bool, error) {
 	}
 	topic := topics[s.Topic]
 	leader := client.Broker(int(topic.Partitions[s.Partition].Leader))
-	for s.From < s.To {
-		response, err := s.fetchRequest(topic.ID).RequestWith(ctx, leader)
+	scan := Scan{Span: s, Committed: true, Markers: true}
+	scan.Fetch = func(int64) (*kmsg.FetchResponseTopicPartition, error) {
+		response, err := scan.fetchRequest(topic.ID).RequestWith(ctx, leader)
 		if err != nil {
-			return false, fmt.Errorf("reading topic %s: %w", s.Topic, err)
+			return nil, fmt.Errorf("reading topic %s: %w", s.Topic, err)
 		}
-		if len(response.Topics) == 0 || len(response.Topics[0].Partitions) == 0 { // a quota withheld the partition
-			return true, kerr.ErrorForCode(response.ErrorCode)
+		if len(response.Topics) == 0 || len(response.Topics[0].Partitions) == 0 {
+			return nil, cmp.Or(kerr.ErrorForCode(response.ErrorCode), errThrottled)
 		}
 		fetched := &response.Topics[0].Partitions[0]
-		got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-			KeepControlRecords: true, Offset: s.From, IsolationLevel: kgo.ReadCommitted(),
-		}, fetched, kgo.DefaultDecompressor(), nil)
-		s.To = min(s.To, fetched.LastStableOffset)
-		switch {
-		case got.Err != nil:
-			return false, got.Err
-		case len(got.Records) > 0:
-			return got.Records[0].Offset < s.To, nil
-		case next <= s.From:
-			return s.Withheld(ctx, leader)
-		}
-		s.From = next
+		scan.To = min(scan.To, fetched.LastStableOffset)
+		return fetched, nil
 	}
-	return false, nil
+	records, _, err := scan.Read()
+	switch {
+	case errors.Is(err, errThrottled):
+		return true, nil
+	case err != nil:
+		return false, err
+	case len(records) > 0:
+		return records[0].Offset < scan.To, nil
+	}
+	return scan.Withheld(ctx, leader)
 }
 
 func (s Span) fetchRequest(id kadm.TopicID) *kmsg.FetchRequest {

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -95,24 +97,19 @@ func (c *Client) fetchAtOnce(ctx context.Context, f partitionFetch) (*kmsg.Fetch
 func (c *Client) readRecords(ctx context.Context, f partitionFetch, want int,
 	fetch func(context.Context, partitionFetch) (*kmsg.FetchResponseTopicPartition, error),
 ) (out []*kgo.Record, err error) {
-	opts := kgo.ProcessFetchPartitionOpts{Offset: f.offset, Topic: f.about.Topic, Partition: f.partition}
-	if f.committed {
-		opts.IsolationLevel = kgo.ReadCommitted()
+	span := batches.Span{Topic: f.about.Topic, Partition: f.partition, From: f.offset, To: math.MaxInt64}
+	scan := batches.Scan{Span: span, Committed: f.committed}
+	scan.Fetch = func(offset int64) (*kmsg.FetchResponseTopicPartition, error) {
+		f.offset = offset
+		return fetch(ctx, f)
 	}
 	for len(out) < want {
-		rp, err := fetch(ctx, f)
-		if err != nil {
+		records, next, err := scan.Read()
+		if len(records) == 0 {
 			return out, err
 		}
-		got, next := kgo.ProcessFetchPartition(opts, rp, kgo.DefaultDecompressor(), nil)
-		if got.Err != nil {
-			return out, got.Err
-		}
-		out = append(out, got.Records[:min(len(got.Records), want-len(out))]...)
-		if next <= opts.Offset {
-			break // nothing more is there
-		}
-		opts.Offset, f.offset = next, next
+		out = append(out, records[:min(len(records), want-len(out))]...)
+		scan.From = next
 	}
 	return out, nil
 }

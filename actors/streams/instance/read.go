@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/batches"
 )
 
 const (
@@ -62,25 +64,27 @@ func catchUp(ctx context.Context, cl *kgo.Client, left map[partition]span, take 
 // emptied reports whether the leader of a partition shows that compaction has left no record in a span. The client passes over empty batches, and does not say how far it has come.
 func emptied(ctx context.Context, cl *kgo.Client, p partition, s span) bool {
 	leader, epoch, err := cl.PartitionLeader(p.topic, p.number)
-	for err == nil && leader >= 0 && s.next < s.end {
+	if err != nil || leader < 0 {
+		return s.next >= s.end
+	}
+	rest := batches.Span{Topic: p.topic, Partition: p.number, From: s.next, To: s.end}
+	scan := batches.Scan{Span: rest, Markers: true}
+	scan.Fetch = func(offset int64) (*kmsg.FetchResponseTopicPartition, error) {
 		req, row := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-		row.Partition, row.CurrentLeaderEpoch, row.FetchOffset, row.PartitionMaxBytes = p.number, epoch, s.next, 64<<10
+		row.Partition, row.CurrentLeaderEpoch, row.FetchOffset, row.PartitionMaxBytes = p.number, epoch, offset, 64<<10
 		req.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic, Partitions: []kmsg.FetchRequestTopicPartition{row}}}
 		resp, err := cl.Broker(int(leader)).Request(ctx, upTo{req, fetchByName})
 		if err != nil {
-			return false
+			return nil, err
 		}
 		topics := resp.(*kmsg.FetchResponse).Topics
 		if len(topics) != 1 || len(topics[0].Partitions) != 1 {
-			return false
+			return nil, errors.New("the Fetch response lacks the partition")
 		}
-		f, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: s.next}, &topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-		if f.Err != nil || len(f.Records) > 0 || next <= s.next {
-			return false
-		}
-		s.next = next
+		return &topics[0].Partitions[0], nil
 	}
-	return s.next >= s.end
+	_, _, err = scan.Read()
+	return err == nil && scan.From >= scan.To
 }
 
 // checkTopicsExist fails if a topic that is left to read has been deleted. The client would wait for it in silence.

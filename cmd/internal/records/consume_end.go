@@ -136,30 +136,25 @@ func (t *tracker) finish(tp admin.TopicPartition) {
 // position is fetched from by hand; batches without records for us move it on, a record stops the probe, for the client will bring it.
 func (t *tracker) probeEnds(ctx context.Context, c *admin.Client, committed bool) error {
 	for tp, p := range t.Open {
-		for p.to >= 0 {
-			records, next, end, err := fetchOnce(ctx, c, tp, p.next, committed)
-			if errors.Is(err, kerr.OffsetOutOfRange) {
-				break // the client's own fetch reports it
-			}
-			if err != nil && healing(err) && ctx.Err() == nil {
-				t.unavailable(c, tp, err)
-				break
-			}
-			if err != nil {
-				return err
-			}
-			if p.away = (time.Time{}); records > 0 {
-				break
-			}
-			gone := next == p.next && end >= p.to // the log reaches to the bound and has nothing from here on
-			if gone || next >= p.to {
-				t.finish(tp)
-				break
-			}
-			if next == p.next {
-				break // the log has not grown to the bound yet
-			}
-			p.next = next
+		if p.to < 0 {
+			continue
+		}
+		next, ended, err := probeEnd(ctx, c, tp, p.next, p.to, committed)
+		if err == nil || next > p.next {
+			p.away = time.Time{}
+		}
+		if ended {
+			t.finish(tp)
+			continue
+		}
+		p.next = next
+		switch {
+		case err == nil:
+		case errors.Is(err, kerr.OffsetOutOfRange): // the client's own fetch reports it
+		case healing(err) && ctx.Err() == nil:
+			t.unavailable(c, tp, err)
+		default:
+			return err
 		}
 	}
 	return nil
@@ -175,20 +170,34 @@ func (t *tracker) unavailable(c *admin.Client, tp admin.TopicPartition, err erro
 	}
 }
 
-// fetchOnce fetches from offset and tells how many records came (control records not counted), the offset to go on at, and where
-// what may be read ends.
-func fetchOnce(ctx context.Context, c *admin.Client, tp admin.TopicPartition, offset int64, committed bool) (records int, next, end int64, err error) {
-	rp, err := fetchPartition(ctx, c, tp, offset, committed)
-	if err != nil {
-		return 0, offset, 0, err
+// probeEnd returns the first offset that may hold a record, and whether none is left before the bound.
+func probeEnd(ctx context.Context, c *admin.Client, tp admin.TopicPartition, from, bound int64, committed bool,
+) (next int64, ended bool, _ error) {
+	var readable int64
+	span := batches.Span{Topic: tp.Topic, Partition: tp.Partition, From: from, To: bound}
+	scan := batches.Scan{Span: span, Committed: committed}
+	scan.Fetch = func(offset int64) (*kmsg.FetchResponseTopicPartition, error) {
+		response, err := fetchPartition(ctx, c, tp, offset, committed)
+		if err != nil {
+			return nil, err
+		}
+		readable = readableEnd(response, committed)
+		return response, nil
 	}
-	opts := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: tp.Topic, Partition: tp.Partition}
-	end = rp.HighWatermark
+	records, _, err := scan.Read()
+	if err != nil || len(records) > 0 {
+		return scan.From, false, err
+	}
+	// fetchPartition waits for downloads, so a response without a batch shows that the log has nothing more.
+	return scan.From, scan.From >= bound || readable >= bound, nil
+}
+
+// readableEnd is the offset after the last one that may be read.
+func readableEnd(response *kmsg.FetchResponseTopicPartition, committed bool) int64 {
 	if committed {
-		opts.IsolationLevel, end = kgo.ReadCommitted(), rp.LastStableOffset
+		return response.LastStableOffset
 	}
-	got, next := kgo.ProcessFetchPartition(opts, rp, kgo.DefaultDecompressor(), nil)
-	return len(got.Records), next, end, got.Err
+	return response.HighWatermark
 }
 
 func fetchPartition(ctx context.Context, c *admin.Client, tp admin.TopicPartition, offset int64, committed bool) (*kmsg.FetchResponseTopicPartition, error) {

@@ -59,7 +59,11 @@ func (t truncation) bound(ctx context.Context, c *admin.Client, to int64, commit
 	}
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
-	if _, _, end, err := fetchOnce(ctx, c, t.TopicPartition, t.resume, committed); err == nil && end >= 0 {
+	response, err := fetchPartition(ctx, c, t.TopicPartition, t.resume, committed)
+	if err != nil {
+		return to
+	}
+	if end := readableEnd(response, committed); end >= 0 {
 		return min(to, end)
 	}
 	return to
