@@ -97,7 +97,7 @@ func Connect(ctx context.Context, cfg Config) (*Client, error) {
 			return conn, err
 		}),
 		kgo.ClientID("troupe"),
-		kgo.SoftwareNameAndVersion("troupe", cfg.Version),
+		Software(cfg.Version),
 		kgo.RetryTimeout(cfg.Timeout),
 		kgo.RequestRetries(5),
 		kgo.RetryBackoffFn(routing.backoff),
@@ -145,7 +145,7 @@ func (cfg Config) ClientOptions(ctx context.Context) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts := append([]kgo.Opt{kgo.Dialer(dial.Dial), kgo.SoftwareNameAndVersion("troupe", cfg.Version)}, cfg.Options...)
+	opts := append([]kgo.Opt{kgo.Dialer(dial.Dial), Software(cfg.Version)}, cfg.Options...)
 	if cfg.SASL != nil {
 		opts = append(opts, kgo.SASL(cfg.SASL))
 	}
@@ -183,6 +183,11 @@ func (c *Client) Explain(err error) error {
 // WithTimeout bounds one exchange by --timeout.
 func (c *Client) WithTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, c.config.Timeout)
+}
+
+// Software makes a franz-go client name itself as this package's clients do.
+func Software(version string) kgo.Opt {
+	return kgo.SoftwareNameAndVersion(dial.SoftwareName, SoftwareVersion(version))
 }
 
 // SoftwareVersion is a version as brokers take it (KIP-511): they refuse the + of Go's +dirty.

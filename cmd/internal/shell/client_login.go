@@ -41,7 +41,7 @@ func (a *App) ClientOptions() ([]kgo.Opt, error) {
 		return nil, err
 	}
 	auth, err := a.Mechanism()
-	opts := append(a.Options, kgo.Dialer(open), kgo.SoftwareNameAndVersion("troupe", admin.SoftwareVersion(Version)))
+	opts := append(a.Options, kgo.Dialer(open), admin.Software(Version))
 	if auth != nil {
 		opts = append(opts, kgo.SASL(auth))
 	}

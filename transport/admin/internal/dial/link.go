@@ -22,6 +22,10 @@ import (
 // linkAnswerMax bounds what a link believes as the length of an answer.
 const linkAnswerMax = 64 << 20 // bytes
 
+// SoftwareName names the client in the first request of a connection (KIP-511). A name of nine characters has a line
+// feed as its encoded length. An HTTP server waits for one before it responds, and so reveals a wrong port.
+const SoftwareName = "troupe-go"
+
 // Link speaks Kafka over one connection, a request at a time. It shows every layer, where a client library hides them.
 type Link struct {
 	conn     net.Conn
@@ -113,7 +117,7 @@ func (l *Link) parse(req kmsg.Request, body []byte) (kmsg.Response, error) {
 // Handshake asks which versions the broker takes, falling back as clients do when the question itself is too new.
 func (l *Link) Handshake(ctx context.Context, version string) (*kmsg.ApiVersionsResponse, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "troupe", version
+	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, version
 	for _, v := range []int16{4, 3, 0} {
 		req.SetVersion(v)
 		resp, err := l.Request(ctx, req)
