@@ -59,7 +59,7 @@ func (w *world) batches(topic, id string) (sizes []int) {
 
 func TestALargeCommitIsSplitAndAllOfItCounts(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long and single-threaded: run by make test SHORT=")
+		t.Skip("long and single-threaded: run by make test-long")
 	}
 	w := newWorld(t)
 	want := offsetsAt(1000, 100, 7)

@@ -55,7 +55,7 @@ func TestWhatExpressionsMatchCountsForTheirMembers(t *testing.T) {
 // The expression takes several steps, and what it matches more than half of the room.
 func TestWhatASearchHasFoundCountsOnce(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long and single-threaded: run by make test SHORT=")
+		t.Skip("long and single-threaded: run by make test-long")
 	}
 	w := newWorld(t, set("group.coordinator.max.member.bytes", "20000"))
 	m := &protocol.HeartbeatConsumer{Member: protocol.Member{GroupID: "g", MemberID: "m"}, Regex: "0(?:.*){1000}", RegexSet: true, OwnedSet: true}

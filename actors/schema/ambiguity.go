@@ -14,7 +14,7 @@ type Ambiguity struct {
 }
 
 func (a Ambiguity) String() string {
-	return fmt.Sprintf("ambiguous Protobuf message: read as %s, but it is %s if troupe 3284c55b or the Python client "+
+	return fmt.Sprintf("ambiguous Protobuf message: read as %s, but it is %s if troupe 0.3.0 or the Python client "+
 		"wrote it", a.Read, a.Other)
 }
 

@@ -260,7 +260,7 @@ func TestDeleteSparesWhatIsSubscribedTo(t *testing.T) {
 // The bound is what a million offsets may take; the figure is for a topic of many partitions and for many topics of few.
 func TestAMillionOffsetsStaySmall(t *testing.T) {
 	if testing.Short() {
-		t.Skip("allocates")
+		t.Skip("allocates a million offsets: run by make test-long")
 	}
 	for _, width := range []int32{10_000, 50} {
 		const n = 50_000

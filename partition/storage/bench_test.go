@@ -205,7 +205,7 @@ func BenchmarkRecover(b *testing.B) {
 // TestTenThousandPartitions holds the cost of many idle partitions: memory of each, and the time to open them all.
 func TestTenThousandPartitions(t *testing.T) {
 	if testing.Short() {
-		t.Skip("creates 10,000 directories: run by make test SHORT=")
+		t.Skip("creates 10,000 directories: run by make test-long")
 	}
 	const n = 10000
 	files := osFS(t)

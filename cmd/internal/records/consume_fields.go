@@ -37,7 +37,7 @@ func (f *fieldFlags) add(fs *pflag.FlagSet) {
 	fs.StringVar(&f.valueDecoder, "value-decoder", "", "print values as JSON with a `DECODER`: "+decoders.Names)
 	fs.StringArrayVar(&f.protos, "proto", nil, "a .proto `FILE` or descriptor set for protobuf:MESSAGE; repeatable")
 	fs.BoolVar(&f.countMapEntries, "count-map-entries", false,
-		"decode nested Protobuf messages as the Python client and release 3284c55b number them")
+		"decode nested Protobuf messages as the Python client and release 0.3.0 number them")
 }
 
 // withKey adds the test of --key, unless that is empty. A decoded string matches without its quotes too.
