@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -60,7 +61,7 @@ func Command(a *shell.App) *cobra.Command {
 		case f.Changed("brokers"):
 			return problem.Usage("troupe console -b HOST", "the demo runs its own cluster and takes no --brokers")
 		}
-		ctx, stop := shell.UntilHangup(cmd.Context())
+		ctx, stop := shutdown.UntilHangup(cmd.Context())
 		defer stop()
 		return run(ctx, a, o)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/properties"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -75,7 +76,7 @@ func Command(a *shell.App) *cobra.Command {
 				return problem.Usage("remove it from the file", "%s", f.Message)
 			}
 		}
-		ctx, stop := shell.UntilHangup(cmd.Context())
+		ctx, stop := shutdown.UntilHangup(cmd.Context())
 		defer stop()
 		return runMirror(a, ctx, &m, all, resume)
 	}

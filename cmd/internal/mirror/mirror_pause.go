@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -54,7 +55,7 @@ func mirrorTurn(a *shell.App, m *mirrorFlags, cmd *cobra.Command, to worker.Stat
 
 // pause begins or ends one. It leaves alone what was promoted: applications may write to those topics by now.
 func (s *station) pause(ctx context.Context, to worker.State) error {
-	ctx, cancel := context.WithTimeout(ctx, shell.StopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shutdown.Timeout)
 	defer cancel()
 	switch wanted, err := s.wanted(ctx); {
 	case err != nil:

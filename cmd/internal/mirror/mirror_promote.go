@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -179,7 +180,7 @@ func (s *station) promote(ctx context.Context, wait time.Duration, force bool) (
 	}
 	state := before
 	turn := func(ctx context.Context, to worker.State) error {
-		ctx, cancel := context.WithTimeout(ctx, shell.StopTimeout)
+		ctx, cancel := context.WithTimeout(ctx, shutdown.Timeout)
 		defer cancel()
 		state = to
 		return s.turn(ctx, to)

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/cmd/internal/plugins"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -65,7 +66,7 @@ func runMirror(a *shell.App, ctx context.Context, m *mirrorFlags, flows []mirror
 		<-ctx.Done()
 	}
 	signal.Reset(syscall.SIGINT, syscall.SIGTERM) // a second signal ends the process at once
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shell.StopTimeout)
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdown.Timeout)
 	defer cancel()
 	for _, w := range running {
 		err = errors.Join(err, w.Stop(stopping))

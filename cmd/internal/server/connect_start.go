@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/plugins"
 	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/kafka"
@@ -59,7 +60,7 @@ func RunsWorker(a *shell.App, cmd *cobra.Command) *cobra.Command {
 				return shell.OnlySubcommands(cmd, args)
 			}
 		}
-		ctx, stop := shell.UntilHangup(cmd.Context())
+		ctx, stop := shutdown.UntilHangup(cmd.Context())
 		defer stop()
 		a.Cmd = cmd
 		return runWorker(a, ctx, file, &o)
@@ -128,7 +129,7 @@ func runWorker(a *shell.App, ctx context.Context, file string, o *connectOptions
 		return err
 	}
 	levels := &rest.Levels{}
-	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), shell.StopTimeout,
+	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), shutdown.Timeout,
 		&workerhealth.Watcher{}, verifyTableFiles)
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/transport/admin/connectors"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/adminapi"
@@ -43,7 +44,7 @@ func Console(a *shell.App) *cobra.Command {
 	f.BoolVar(&config.ReadOnly, "read-only", false, "refuse every change")
 	f.BoolVar(&config.HideContents, "hide-record-contents", false, "do not show keys, values and headers")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, cancel := shell.UntilHangup(cmd.Context())
+		ctx, cancel := shutdown.UntilHangup(cmd.Context())
 		defer cancel()
 		if err := completeConsole(ctx, a, &config, cmp.Or(worker, a.Getenv("TROUPE_CONNECT"))); err != nil {
 			return err

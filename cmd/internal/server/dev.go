@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 	"github.com/troupe-broker/troupe/transport/admin/display"
@@ -72,7 +73,7 @@ func Dev(a *shell.App) *cobra.Command {
 	f.StringSliceVar(&d.topics, "topics", nil, "create these topics, `NAME[:PARTITIONS],...`, unless they exist")
 	f.StringArrayVar(&d.set, "set", nil, "a broker setting, `KEY=VALUE`; may be repeated")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, stop := shell.UntilHangup(cmd.Context())
+		ctx, stop := shutdown.UntilHangup(cmd.Context())
 		defer stop()
 		return runDev(a, ctx, d)
 	}

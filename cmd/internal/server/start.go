@@ -27,6 +27,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/container"
 	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/shutdown"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
@@ -150,7 +151,7 @@ func (o *startOptions) settings() (settings *config.Broker, safe *Secured, err e
 
 // runBroker runs one until ctx ends.
 func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
-	signals := shell.Hangups()
+	signals := shutdown.Hangups()
 	var running atomic.Pointer[node.Node]
 	settings, safe, err := o.settings()
 	defer func() {
@@ -286,7 +287,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	stopConsole()
 	stopTables()
 	b.worker.stop() // which commits what its tasks did
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shell.StopTimeout)
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdown.Timeout)
 	defer cancel()
 	stopErr := n.Stop(stopping)
 	if stopErr != nil {

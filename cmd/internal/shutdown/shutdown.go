@@ -1,4 +1,5 @@
-package shell
+// Package shutdown has the signals that end a long-running command, and the time that it gets to stop.
+package shutdown
 
 import (
 	"context"
@@ -8,8 +9,8 @@ import (
 	"time"
 )
 
-// StopTimeout bounds a clean stop. The next start recovers whatever is not flushed by then, as after a crash.
-const StopTimeout = 30 * time.Second
+// Timeout bounds a clean stop. The next start recovers whatever is not flushed by then, as after a crash.
+const Timeout = 30 * time.Second
 
 // Hangups lets the process outlive its terminal and the reader of its log: a write to a closed pipe fails instead of
 // ending the process. SIGHUP goes to the channel from now on, because a closing terminal sends it more than once.
