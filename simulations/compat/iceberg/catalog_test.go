@@ -69,7 +69,7 @@ func awaitMetadata(t *testing.T, catalog, name, path, want string) {
 
 func TestTablesInApacheIcebergsRESTCatalog(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"1.8.1", "1.10.1"} {
+	for _, version := range []string{"1.8.1", "1.12.0"} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			r, registry := startReader(t, unusedEndpoint), "http://"+testkit.Address(t)
