@@ -25,6 +25,8 @@ type Key struct {
 	Status KeyStatus
 	Values []string
 	Doc    string
+	// Removed says that an earlier release honoured the unsupported values.
+	Removed bool
 }
 
 // Keys classifies the keys that are not in a plugin's Settings. The first match counts.
@@ -40,6 +42,14 @@ func Classify(status KeyStatus, doc, list string) (keys Keys) {
 		}
 		keys = append(keys, key)
 	}
+	return keys
+}
+
+// Removed returns an unsupported key, NAME=VALUE, whose other values also stop a stored connector: it would otherwise
+// deliver something else after an upgrade. step says what to do.
+func Removed(step, entry string) Keys {
+	keys := Classify(KeyUnsupported, step, entry)
+	keys[0].Removed = true
 	return keys
 }
 
@@ -70,6 +80,7 @@ func (keys Keys) Rename(config Config) Config {
 type Finding struct {
 	Key, Message string
 	Refused      bool // validation fails; otherwise it is a warning
+	Stops        bool // a stored connector fails too
 }
 
 // Review returns the findings for config, sorted by key.
@@ -93,7 +104,7 @@ func (keys Keys) Review(settings Settings, config Config) (found []Finding) {
 			if len(key.Values) > 0 {
 				message += " unless it is " + strings.Join(key.Values, " or ")
 			}
-			found = append(found, Finding{name, message + ". " + key.Doc, true})
+			found = append(found, Finding{Key: name, Message: message + ". " + key.Doc, Refused: true, Stops: key.Removed})
 		}
 	}
 	return found

@@ -18,7 +18,7 @@ var keys = slices.Concat(renamedKeys,
 		topic.filter.class=DefaultTopicFilter group.filter.class=DefaultGroupFilter
 		config.property.filter.class=DefaultConfigPropertyFilter *forwarding.admin.class=ForwardingAdmin
 		*interceptor.classes`),
-	connect.Classify(connect.KeyUnsupported, "Group offsets follow rewinds and deletions on the source: delete the "+
+	connect.Removed("Group offsets follow rewinds and deletions on the source: delete the "+
 		"key, and list the groups that must not follow in groups.exclude.", "sync.group.offsets.forward.only=false"),
 	connect.Classify(connect.KeyHarmless, "Tuning and monitoring of the Java connectors.", `
 		admin.timeout.ms consumer.poll.timeout.ms metric.* add.source.alias.to.metrics auto.include.jmx.reporter

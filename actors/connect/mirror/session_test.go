@@ -227,7 +227,6 @@ func TestAnAdoptedTopicFollowsGroupOffsets(t *testing.T) {
 	t.Parallel()
 	w := flagWorld(t)
 	w.config[adoptExisting] = "true"
-	w.config["sync.group.offsets.forward.only"] = "true" // a stored connector may have this key
 	w.topic(w.a, "orders", 2)
 	w.topic(w.b, "orders", 1)
 	w.must(w.b.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())

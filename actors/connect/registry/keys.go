@@ -53,7 +53,7 @@ var protobufKeys = slices.Concat(converterKeys,
 		int.for.enums=false optional.for.nullables=false optional.for.proto2=true wrapper.for.nullables=false
 		wrapper.for.raw.primitives=true generate.struct.for.nulls=false generate.index.for.unions=true
 		*.subject.name.strategy=TopicNameStrategy|AssociatedNameStrategy`),
-	connect.Classify(connect.KeyUnsupported, "confluent.field_meta always applies: delete the key, and adapt the "+
+	connect.Removed("confluent.field_meta always applies: delete the key, and adapt the "+
 		"sink to decimals, int8 and int16.", "use.field.meta=true"),
 )
 

@@ -24,7 +24,6 @@ func TestProtobufWarnsOfTwoReadingsUntilASettingChoosesOne(t *testing.T) {
 		{"count.map.entries", "false", nested, "deleted=7", ""},
 		{"count.map.entries", "true", nested, "created=7", ""},
 		{"", "", price, "d=2.5", ""},
-		{"use.field.meta", "false", price, "d=2.5", ""}, // a stored connector may have this key
 		{"flatten.unions", "false", either, "n=1", "flatten.unions"},
 	} {
 		converter, err := Protobuf.New(connect.Config{"schema.registry.url": registry.URL(), c.key: c.value}, false)

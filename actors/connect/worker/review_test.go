@@ -39,3 +39,24 @@ func TestKeysThatAreNotHonouredAreNamedWithoutTheirValues(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoredConnectorFailsWithTheStepForARemovedValue(t *testing.T) {
+	secrets, err := secret.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plugin := connect.Plugin{Class: "sink", Keys: connect.Removed("Delete it.", "lossy=false")}
+	converter := connect.ConverterPlugin{Class: "c", Keys: plugin.Keys}
+	w := &Worker{secrets: secrets, Config: Config{
+		Log: slog.Default(), Settings: Settings.Filled(nil),
+		Plugins: connect.Plugins{Converters: []connect.ConverterPlugin{converter}, Connectors: []connect.Plugin{plugin}},
+	}}
+	for _, key := range []string{"lossy", "value.converter.lossy"} {
+		for value, fails := range map[string]bool{"true": true, "false": false} {
+			_, _, err := w.spec("a", connect.Config{"connector.class": "sink", "value.converter": "c", key: value})
+			if (err != nil) != fails || fails && !strings.Contains(err.Error(), "Delete it.") {
+				t.Errorf("%s=%s: %v", key, value, err)
+			}
+		}
+	}
+}

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -119,6 +120,11 @@ func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide sec
 	resolved, hide, err := w.secrets.Resolve(config)
 	if err != nil {
 		return s, hide, err
+	}
+	for _, f := range w.review(plugin, resolved) {
+		if f.Stops {
+			return s, hide, errors.New(f.Message)
+		}
 	}
 	d := discreet{s.Log.Handler(), hide}
 	resolved = plugin.Keys.Rename(resolved)
