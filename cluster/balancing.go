@@ -72,12 +72,6 @@ func (d *decider) observe(img *image.Image, now controller.Now) {
 	b, s := &d.balancer, controller.BalancerSettings(img, now)
 	b.observeAt = now.Mono + s.Interval/observationsPerInterval
 	enabled := s.Balance || s.RepairAfter >= 0
-	if img.Level() < image.LevelBalancing {
-		if enabled {
-			d.warnOnce("automatic balancing and repair need feature level 3: run 'troupe cluster upgrade'")
-		}
-		return
-	}
 	o := placement.Observation{Now: now.Mono, Settings: s, Brokers: controller.Brokers(img)}
 	o.Moving = func(tp protocol.TopicPartition) bool {
 		_, p := img.Find(tp)

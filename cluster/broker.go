@@ -124,6 +124,11 @@ func (b *broker) belongs() error {
 	if reason := b.image.TooOld(b.cfg.Level); reason != "" {
 		return fmt.Errorf("%w: %s", ErrNotTaken, reason)
 	}
+	// A controller of this release upgrades the metadata before it registers a node.
+	self, registered := b.image.Node(b.cfg.Node)
+	if registered && self.Incarnation == b.cfg.Incarnation && b.image.Level() < image.LevelOldest {
+		return fmt.Errorf("%w, and its controller runs an earlier release", ErrOldLevel)
+	}
 	return nil
 }
 
@@ -197,7 +202,6 @@ func (b *broker) mergeComplete() {
 
 // handOver tells the host what the newest image changes here: what ceases apart from what begins, as only that is waited for without a bound.
 func (b *broker) handOver() {
-	b.cfg.Images.recovery.Store(b.image.Level() >= image.LevelRecovery)
 	next := &change{image: b.image, delta: b.delta, answers: b.answers}
 	b.changes = append(b.changes, next)
 	if b.handed == nil {

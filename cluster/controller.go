@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -33,6 +34,9 @@ const (
 // ErrClusterID is in the error of a node whose metadata log and meta.properties name different clusters.
 var ErrClusterID = errors.New("the directories come from different clusters; restore the correct ones")
 
+// ErrOldLevel is in the error of a node that meets an earlier release in a cluster that only that release can run.
+var ErrOldLevel = fmt.Errorf("the cluster is below feature level %d", image.LevelOldest)
+
 // Config of a node's controller.
 type Config struct {
 	Node protocol.NodeID
@@ -50,6 +54,8 @@ type Config struct {
 	Clean bool
 	Build string // the release this node runs, for people
 	Level int16  // the newest level of a cluster that it supports (image.SupportedLevel)
+	// Upgrading says that the stored metadata was below image.LevelOldest at the start.
+	Upgrading bool
 
 	// Join says that the cluster was there before this node's metadata log: it gets the log from the others.
 	Join bool
@@ -327,6 +333,10 @@ func (c *Controller) timedOut(m actors.RequestTimedOut) {
 
 // linkChanged heeds what the links say: where raft has to look again, and which processes are no more.
 func (c *Controller) linkChanged(m *LinkChanged) {
+	if m.Earlier && c.cfg.Upgrading && c.broker.image.Level() < image.LevelOldest {
+		c.Fail(fmt.Errorf("%w, and node %d runs an earlier release", ErrOldLevel, m.Node))
+		return
+	}
 	if c.registrar.linked(m); m.Up {
 		delete(c.gone, m.Node)
 		c.found(m.Node)
@@ -354,8 +364,7 @@ func (c *Controller) open() {
 	cfg := raft.Config{
 		ID: id, Former: formerID(c.cfg.Node), Voters: []uint64{id}, Join: c.cfg.Join, Incarnation: c.cfg.Incarnation, FS: c.cfg.FS, Files: c.cfg.Files, Dir: metadataDir,
 		SnapshotBytes: c.settings.MetadataSnapshotBytes, Logger: c.ctx.Logger().With("actor", "controller"),
-		KeepFormer: func() bool { return c.broker.image.Level() < image.LevelReplication },
-		Reserve:    true,
+		Reserve: true,
 	}
 	c.ctx.Offload(func() any {
 		seen, err := readSeen(cfg.FS, cfg.Logger)
@@ -532,7 +541,7 @@ func (c *Controller) Snapshot() []byte {
 
 // encode is the state of raft's group: the records that rebuild an image.
 func encode(img *image.Image) ([]byte, error) {
-	return controller.AppendRecords(nil, controller.Snapshot(img))
+	return controller.AppendRecords(nil, slices.Collect(img.Records))
 }
 
 // Found begins the metadata log in files, where there is none, with an image: what the one node of a cluster finds that starts with this directory.id. Blocks.

@@ -32,6 +32,7 @@ type phase uint8
 
 const (
 	catchingUp phase = iota // it waits for its first entry: then the image is complete
+	upgrading               // it raises the feature level of an earlier release
 	joining                 // it registers its node
 	serving                 // it decides commands
 )
@@ -78,6 +79,14 @@ func (d *decider) propose(img *image.Image, waiting []actors.Command) (rest []ac
 	switch d.phase {
 	case catchingUp:
 		return waiting, nil, d.append(nil, nil)
+	case upgrading:
+		records := controller.Upgrade(img)
+		if len(records) > 0 {
+			d.ctx.Logger().Info("upgrading the metadata", "from", img.Level(), "to", image.LevelOldest)
+			return waiting, nil, d.append(records, nil)
+		}
+		d.phase = joining
+		fallthrough
 	case joining:
 		d.producerIDFloor = controller.ProducerIDFloor(img, d.ctx.Rand())
 		started, records := d.startTerm(img, d.now())
@@ -90,7 +99,7 @@ func (d *decider) propose(img *image.Image, waiting []actors.Command) (rest []ac
 	return d.decideSurveyed(img, waiting)
 }
 
-// startTerm adds this controller to the lineage, once the feature level allows that.
+// startTerm adds this controller to the lineage, once the cluster exists.
 func (d *decider) startTerm(img *image.Image, now controller.Now) (*image.Image, []image.Record) {
 	records := controller.StartTerm(img, now, d.election)
 	if len(records) > 0 {

@@ -26,7 +26,8 @@
 //
 // The log is recovered off the turn. Which of its entries are committed a node learns from the leader, which it asks: it publishes its first
 // image when it has everything that was committed then, so what a node shows never goes back over a restart. A leader knows it once an entry
-// of its own is committed behind them: an empty one is proposed first. Then it registers, which founds the cluster if there is none; then it
+// of its own is committed behind them: an empty one is proposed first. Then it upgrades the metadata of an earlier
+// release, and registers, which founds the cluster if there is none; then it
 // decides commands. A leader that is elected again does the same, except that a registration of this very process stands.
 //
 // Before the first image is published the host gets everything this node leads.

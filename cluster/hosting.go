@@ -106,10 +106,6 @@ func (h *hoster) partition(tp protocol.TopicPartition) {
 	if h.topic != t.ID {
 		h.topic, h.config = t.ID, resolve(h.to, h.now, t)
 	}
-	possibleLoss := p.PossibleLossEpoch()
-	if h.to.Term().ID == 0 {
-		possibleLoss = protocol.NoLeaderEpoch
-	}
 	rollback, _ := config.Find(h.now.Default, config.RollbackDetected)
 	var successor *protocol.NodeID
 	if handover := p.Handover(); handover != nil {
@@ -118,10 +114,10 @@ func (h *hoster) partition(tp protocol.TopicPartition) {
 	h.out.Host = append(h.out.Host, protocol.HostedPartition{
 		Partition: tp, TopicName: t.Name, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: p.Replicas, ISR: p.ISR,
 		Config: h.config, New: !had, Leader: p.Leader, Adding: p.Adding(), Removing: p.Removing(),
-		UncleanEpoch: p.UncleanEpoch(), PossibleLossEpoch: possibleLoss, Truncations: p.Truncations(),
+		UncleanEpoch: p.UncleanEpoch(), PossibleLossEpoch: p.PossibleLossEpoch(), Truncations: p.Truncations(),
 		Restoring: h.config.Remote.Enabled && t.RemoteGeneration == 0 && h.to.Restoring(tp),
 		Excluded:  controller.Excluded(p, &h.config, h.leavers),
-		Successor: successor, ForcedEpoch: p.ForcedEpoch(h.self), Seals: h.to.Level() >= image.LevelSeals,
+		Successor: successor, ForcedEpoch: p.ForcedEpoch(h.self),
 		MemberAtLoss: slices.Contains(p.MembersAtLoss(), h.self) && rollback == "",
 	})
 }

@@ -17,7 +17,6 @@ type Images struct {
 	inTouch atomic.Bool
 	observe func(image.Delta)
 
-	recovery  atomic.Bool
 	isolation atomic.Uint64 // counts the starts and ends of isolation
 	balancer  atomic.Pointer[BalancerStats]
 
@@ -90,6 +89,3 @@ func (i *Images) store(m *image.Image, b *config.Broker, changed image.Delta) {
 		i.observe(changed)
 	}
 }
-
-// RecoveryEnabled reports whether the cluster is at image.LevelRecovery. It is set before the first log is opened.
-func (i *Images) RecoveryEnabled() bool { return i.recovery.Load() }

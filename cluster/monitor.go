@@ -137,7 +137,7 @@ func (m *monitor) measure(ctx *actors.Context) {
 	m.readSettings()
 	m.timers.Tick(max(ctx.Mono()-m.due, 0))
 	p := &Progress{Own: protocol.Vitals{Node: m.Node, Dirs: m.measureDisks(ctx, img), Delay: m.timers.Delay()}}
-	if m.Peers != nil && img.Level() >= image.LevelDemotion {
+	if m.Peers != nil {
 		p.Links = m.measureLinks(ctx, img)
 		p.Own.Links, p.Own.FastLinkRate = demotion.Summarize(p.Links)
 		m.sendReport(ctx, &p.Own)

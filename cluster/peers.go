@@ -34,6 +34,8 @@ type LinkChanged struct {
 	Gone bool
 	// Taken says, for people, that the other node has a link with another process that claims to be this node; empty: it does not.
 	Taken string
+	// Earlier says that the node runs a release that can keep the cluster below image.LevelOldest.
+	Earlier bool
 
 	actors.Unrefused // a node that is taken for gone would stay fenced; there is one for each change of a link
 }

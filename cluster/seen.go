@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
-// seenName is a file of image.LevelLineage with the latest committed metadata that the node has seen. It lies outside
+// seenName is a file with the latest committed metadata that the node has seen. It lies outside
 // the metadata log, which may be truncated, restored or rebuilt. Its second line is: term, term ID, changes, next
 // producer ID, highest leader epoch. The third is a hash of the second.
 const (

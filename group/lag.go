@@ -11,7 +11,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
 )
 
@@ -41,7 +40,7 @@ type Lag struct {
 	Committed    int64
 	Records      int64 // between the committed offset and the high watermark; offsets without a record count
 	// Age of the next record to read; 0 if there is none. While its timestamp cannot be read, it is a lower bound: how long
-	// calls of Lags have seen it wait. It is -1 if a leader of an earlier release could not tell.
+	// calls of Lags have seen it wait.
 	Age time.Duration
 }
 
@@ -234,17 +233,13 @@ func (s *survey) aged(ctx context.Context, rows []behind, times *unread, now tim
 			}
 		}
 	}
-	// An earlier release does not tell noRecord from unknownTime, and a marker that waits is no reason for an alert.
-	distinct := s.images.Load().Level() >= image.LevelLagAges
 	for _, r := range rows {
 		switch w := times.now[r.at]; {
 		case r.Records == 0 || w.timestamp == noRecord:
 		case w.timestamp >= 0:
 			r.Age = max(0, now.Sub(time.UnixMilli(w.timestamp)))
-		case distinct || r.leader == s.node:
-			r.Age = max(0, now.Sub(w.since))
 		default:
-			r.Age = -1
+			r.Age = max(0, now.Sub(w.since))
 		}
 		out = append(out, r.Lag)
 	}
@@ -281,17 +276,13 @@ func (h *Host) measure(ctx *actors.Context, m *protocol.MeasureLags) {
 	}
 	h.measuring++
 	table, clock := h.place.Table, ctx.System().Clock()
-	least := int64(unknownTime)
-	if h.place.Images.Load().Level() >= image.LevelLagAges {
-		least = noRecord
-	}
 	ctx.Offload(func() any {
 		out := &measured{m, make([]protocol.MeasuredLag, len(m.Positions))}
 		var times timeReader
 		for i, at := range m.Positions {
 			records, handle := lagAt(table, at)
 			if out.lags[i] = (protocol.MeasuredLag{Records: records, Timestamp: -1}); records > 0 && clock.Mono() < m.TimesUntil {
-				out.lags[i].Timestamp = max(least, times.read(handle.View(), at.Offset))
+				out.lags[i].Timestamp = max(noRecord, times.read(handle.View(), at.Offset))
 			}
 		}
 		return out

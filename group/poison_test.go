@@ -37,7 +37,6 @@ const jobLock = 30 * time.Second
 
 func newJobs(t *testing.T, seed uint64, settings map[string]any) *jobs {
 	j := &jobs{fleet: newFleet(t, seed, "t", "u"), id: named("g", 1)}
-	j.change(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelShareIsolation})
 	for _, key := range []string{"share.delivery.count.limit", "share.key.order.enable"} {
 		if value, ok := settings[key]; ok {
 			text := fmt.Sprint(value)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group/internal/isolation"
 )
 
@@ -133,9 +132,9 @@ func (s *sharing) reservation(m *shareMember, lease time.Duration) *protocol.Res
 	return &protocol.ReserveShareMember{GroupID: s.self.id, MemberID: m.id, Node: s.place.Node, Lease: lease}
 }
 
-// otherBrokers lists the reachable brokers, if they all know reservations.
+// otherBrokers lists the reachable brokers.
 func (s *sharing) otherBrokers() (out []actors.PID) {
-	if s.place.Reach == nil || s.img.Level() < image.LevelShareIsolation {
+	if s.place.Reach == nil {
 		return nil
 	}
 	for _, n := range s.img.LiveNodes() {

@@ -18,7 +18,6 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pull
 		CommittedEpoch: protocol.LeaderEpoch(epochs.At(hw - 1)), MatchedEpoch: a.matchedEpoch,
 		TailEpoch:    protocol.LeaderEpoch(epochs.At(max(c.to, a.log.StartOffset()))),
 		UncleanEpoch: a.uncleanEpoch, PossibleLossEpoch: a.possibleLossEpoch, LeaderHighWatermark: m.HighWatermark,
-		LossAccepted: !a.atLevel3() && (a.config.UncleanLeaderElection || a.config.Durability == protocol.DurabilityOS),
 	}
 	r.MemberAtLoss = a.memberAtLoss
 	if a.machine.MayHaveAcknowledgedUncommitted() { // a forced handover loses nothing else
@@ -27,10 +26,6 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pull
 	r.AcknowledgedEnd = a.machine.AcknowledgedEnd()
 	if seal := a.machine.Seal(); seal != nil && seal.Epoch == protocol.LeaderEpoch(epochs.At(r.End-1)) {
 		r.Unacknowledged = seal.Epoch == r.TailEpoch && seal.End <= max(r.To, r.Start)
-	}
-	missed := a.machine.Epoch() - protocol.LeaderEpoch(epochs.At(r.End-1))
-	if a.atLevel3() && a.possibleLossEpoch == unrecorded && missed > protocol.RecoveryEpochGap/2 {
-		r.PossibleLossEpoch = a.machine.Epoch() // only the gap tells of such an election
 	}
 	if c.anew {
 		r.Refetched = m.HighWatermark
@@ -51,18 +46,12 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pull
 	a.cut(ctx, c)
 }
 
-// unrecorded is the PossibleLossEpoch of a hosted partition below feature level 4.
-const unrecorded protocol.LeaderEpoch = -1
-
 // reportConflict keeps the log, and has the controller compare the replicas. It repeats with every retry of the fetch.
 func (a *replicaActor) reportConflict(ctx *actors.Context, r removal.Truncation) {
-	next := "run troupe cluster upgrade, so that the controller can elect the most complete log"
-	if a.atLevel3() {
-		next = "the controller elects the most complete log; check troupe cluster health"
-		ctx.Send(a.replication.Feeder, &replication.AlterISR{From: ctx.Self(), Change: protocol.InSyncChange{
-			Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), Unfit: true, Conflict: true,
-		}})
-	}
+	const next = "the controller elects the most complete log; check troupe cluster health"
+	ctx.Send(a.replication.Feeder, &replication.AlterISR{From: ctx.Self(), Change: protocol.InSyncChange{
+		Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), Unfit: true, Conflict: true,
+	}})
 	if !a.conflict {
 		ctx.Logger().Error("the leader lacks records that may be committed: refusing to truncate this replica",
 			"topic", a.handle.TopicName, "partition", a.handle.Partition.String(), "leader", a.machine.Leader(),
@@ -110,6 +99,3 @@ func (c *cut) setAside(log *storage.Log) error {
 	}
 	return err
 }
-
-// atLevel3 reports whether the cluster has finalised feature level 3.
-func (p *place) atLevel3() bool { return p.level3 != nil && p.level3() }

@@ -121,7 +121,7 @@ func (a *replicaActor) take(p *protocol.HostedPartition) {
 		view.SetShortage(a.handle, view.NoShortage)
 	}
 	a.possibleLossEpoch, a.forcedEpoch, a.successor = p.PossibleLossEpoch, p.ForcedEpoch, p.Successor
-	a.maySeal, a.memberAtLoss = p.Seals && len(p.Replicas) > 1, p.MemberAtLoss
+	a.maySeal, a.memberAtLoss = len(p.Replicas) > 1, p.MemberAtLoss
 	a.machine.Written(a.log.WrittenOffset())
 	out := a.out
 	if out == nil {

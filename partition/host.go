@@ -103,8 +103,6 @@ type HostConfig struct {
 
 	// Incarnation identifies this process in the proof of a clean shutdown.
 	Incarnation [16]byte
-	// Level3 reports, on any goroutine, whether the cluster has finalised feature level 3; nil means false.
-	Level3 func() bool
 	// Reach returns a router of another node, or zero without a link; nil: there are no other nodes.
 	Reach func(node protocol.NodeID, router string) actors.PID
 	// Placement describes a partition by the current metadata, on any goroutine. Without it, set-aside copies are
@@ -385,7 +383,7 @@ func (h *Host) start(ctx *actors.Context) {
 			dir: d.name, fs: d.fs, files: storage.NewFiles(d.fs, h.config.OpenFiles), host: ctx.Self(), flusher: pid, node: h.config.Node,
 			producerExpiry: h.config.ProducerExpiry, inTouch: h.config.InTouch, replication: h.config.Replication, system: ctx.System(), onDamage: h.config.OnDamage,
 			leaseEnd: h.config.LeaseEnd, onAcknowledgedLost: h.config.OnAcknowledgedLost,
-			level3: h.config.Level3, remoteStorage: h.config.Remote, tableHolds: view.OfTable(h.config.Table).Holds,
+			remoteStorage: h.config.Remote, tableHolds: view.OfTable(h.config.Table).Holds,
 			intake: &intake{tails: tails, percent: h.config.DiskPercent},
 			tails:  tails, threads: ctx.NewThreadsFor(d.fs, directoryThreads), meter: d.meter,
 			coordinators: verification.Coordinators{

@@ -91,7 +91,6 @@ type place struct {
 	// producerExpiry is how long an idle producer is remembered, as of now. Any goroutine.
 	producerExpiry     func() time.Duration
 	inTouch            func() bool          // of HostConfig
-	level3             func() bool          // of HostConfig
 	leaseEnd           func() time.Duration // of HostConfig
 	onAcknowledgedLost func(offsets int64)  // of HostConfig
 	intake             *intake

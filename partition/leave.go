@@ -155,7 +155,7 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 			slog.Int("partitions", len(recovering)), slog.String("first", recovering[0].String()))
 	}
 	marker := storage.CleanShutdown{BrokerEpoch: int64(h.leaving.by.BrokerEpoch), DirectoryID: d.id}
-	prove, incarnation := d.place.atLevel3() && h.config.Reach != nil, h.config.Incarnation
+	prove, incarnation := h.config.Reach != nil, h.config.Incarnation
 	ctx.OffloadTo(d.place.threads, func() any {
 		err := unread // then the checkpoints stay as they are: what they hold may be all there is
 		if err == nil {

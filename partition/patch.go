@@ -59,8 +59,7 @@ func (h *Host) patchStep(ctx *actors.Context, m patchStep) {
 
 // canPatch reports whether there are replicas to request batches from.
 func (h *Host) canPatch(p *hosted) bool {
-	return len(p.lead.Replicas) > 1 && h.config.Reach != nil && p.dir.place.atLevel3() &&
-		!mutation.Is(mutation.RepairDiscardsCopy)
+	return len(p.lead.Replicas) > 1 && h.config.Reach != nil && !mutation.Is(mutation.RepairDiscardsCopy)
 }
 
 func (h *Host) findHole(ctx *actors.Context, r *patching) {

@@ -19,7 +19,7 @@ import (
 // A replica with a corrupt or missing batch first tries to patch its log with the batches of other replicas (patch.go).
 // That removes nothing, so it needs neither a leader nor the controller.
 //
-// If that fails, or below feature level 3, it sets its log aside from the corruption on and fetches it from the leader.
+// If that fails, it sets its log aside from the corruption on and fetches it from the leader.
 // It must not be elected with what is left, so the host first withdraws it from the ISR (InSyncChange.Unfit). That
 // raises the leader epoch, and the replica learns the new one only after the truncation: in that epoch nothing relied
 // on what it had before. While the controller refuses, an open log serves its other batches and patching is retried.

@@ -34,14 +34,10 @@ func (h *Host) settingAside(ctx *actors.Context, msg any) {
 
 // holdFor returns how the log of a dropped partition is held, or NotHeld if it is deleted.
 func (h *Host) holdFor(p *hosted) storage.Hold {
-	evidence := removal.Replica{
-		TopicDeleted: !p.moved, Comparable: p.dir.place.atLevel3(),
-		InSync: p.state == serves && slices.Contains(p.lead.ISR, h.config.Node),
-	}
 	switch {
-	case removal.Decide(evidence) == removal.Delete:
+	case removal.Decide(removal.Replica{TopicDeleted: !p.moved}) == removal.Delete:
 		return storage.NotHeld
-	case evidence.InSync:
+	case p.state == serves && slices.Contains(p.lead.ISR, h.config.Node):
 		return storage.HoldMoved
 	}
 	return storage.HoldUnassigned

@@ -35,24 +35,20 @@ type Placement struct {
 	MetadataOffset       int64
 	TopicName            string // empty if the topic does not exist
 	Exists, TopicDeleted bool
-	// Leader is NoNode if there is none, or if its release cannot describe its log.
+	// Leader is NoNode if there is none.
 	Leader      protocol.NodeID
 	LeaderEpoch protocol.LeaderEpoch
 	Compacted   bool
-	// See image.Partition. Without ElectionsRecorded, only UncleanEpoch is known.
+	// See image.Partition.
 	UncleanEpoch, PossibleLossEpoch, RestartEpoch protocol.LeaderEpoch
-	ElectionsRecorded                             bool
 	// ForcedEpoch is image.Partition.ForcedEpoch of this node.
 	ForcedEpoch protocol.LeaderEpoch
 }
 
 // suspectEpoch returns the last leader epoch whose leader may have lacked committed records of a copy.
 func (p Placement) suspectEpoch(hold storage.Hold) protocol.LeaderEpoch {
-	switch {
-	case hold == storage.HoldCorrupt: // the replica still took part in elections
+	if hold == storage.HoldCorrupt { // the replica still took part in elections
 		return max(p.UncleanEpoch, p.PossibleLossEpoch)
-	case !p.ElectionsRecorded && hold != storage.HoldMoved:
-		return anyEpoch
 	}
 	return max(p.UncleanEpoch, p.PossibleLossEpoch, p.RestartEpoch, p.ForcedEpoch)
 }

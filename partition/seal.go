@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
-// sealName is a text file of feature level 5 in a partition's directory. It has version 0, the leader epoch and the end
+// sealName is a text file in a partition's directory. It has version 0, the leader epoch and the end
 // of a replica.Seal, and the CRC-32 of these three lines in hex.
 const sealName = "unacknowledged-checkpoint"
 
@@ -27,7 +27,7 @@ const sealRetry = 100 * time.Millisecond
 
 // sealer is a replica's state for writing and removing its seal.
 type sealer struct {
-	maySeal    bool // the feature level allows it
+	maySeal    bool // the partition has several replicas
 	quorumLost bool
 	sealBusy   bool // a write or a removal is running, or waits for its retry
 }

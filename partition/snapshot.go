@@ -118,7 +118,7 @@ func closeClean(log *storage.Log, producers []byte) error {
 // txnIndexCheckpoint returns the blocking work of updating that file, or nil. The log works without it.
 func (p *place) txnIndexCheckpoint(log *storage.Log, logger *slog.Logger) func() {
 	save := log.TxnIndexCheckpoint()
-	if save == nil || !p.atLevel3() {
+	if save == nil {
 		return nil
 	}
 	return func() {

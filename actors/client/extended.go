@@ -5,8 +5,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-// ExtendedRoutes are Routes for the requests that older brokers do not support. The fault for such a broker is
-// UnsupportedVersion; after any other, the client retries. A type that wraps Routes must embed this interface.
+// ExtendedRoutes are Routes for offsets by time, share groups and explanations. The client retries after every
+// fault but UnsupportedVersion. A type that wraps Routes must embed this interface.
 type ExtendedRoutes interface {
 	Routes
 	// OffsetFinder takes FindOffset for a partition.
@@ -31,7 +31,7 @@ func offsetFinder(routes Routes, tp protocol.TopicPartition) (actors.PID, protoc
 	return actors.PID{}, notExtended
 }
 
-// TopicExplainer returns where to send ExplainTopic, or false if the client's broker is unreachable or too old.
+// TopicExplainer returns where to send ExplainTopic, or false if the client's broker is unreachable.
 func TopicExplainer(routes Routes) (actors.PID, bool) {
 	pid, fault := topicExplainer(routes)
 	return pid, !fault.Failed()

@@ -21,7 +21,7 @@ type Routes interface {
 	Reader(tp protocol.TopicPartition, follower bool) (actors.PID, protocol.Code)
 	// Coordinator is the shard of a group. To ask for one makes it, if there is none yet.
 	Coordinator(group string) (actors.PID, protocol.Code)
-	// Streams is that of a streams group, or why there is none: the cluster may be of a level without them.
+	// Streams is that of a streams group, or why there is none.
 	Streams(group string) (actors.PID, protocol.Fault)
 	// Transactions is the shard of a transactional id, likewise.
 	Transactions(id string) (actors.PID, protocol.Code)

@@ -9,7 +9,7 @@ type StoreLocations struct {
 	Own, Previous string
 }
 
-// ActiveStore names the one object store that a cluster's tiered storage changes, from feature level 5 on. A catalog
+// ActiveStore names the one object store that a cluster's tiered storage changes. A catalog
 // entry counts only once it is recorded here, so a copy of the store cannot become a second history.
 type ActiveStore struct {
 	// Version counts the changes. The controller accepts only the next one.

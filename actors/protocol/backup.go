@@ -9,7 +9,7 @@ import (
 const BackupsRouter = "backups"
 
 // BackupStep is a request of the node that writes restore points to one that uploads records. Only these two know its
-// body. It needs feature level 4.
+// body.
 type BackupStep struct {
 	Head
 	Body []byte
@@ -73,7 +73,7 @@ type Restore struct {
 	// Warnings say what it could not restore.
 	Warnings []string
 
-	// The rest is for a whole cluster. It needs feature level 5, with which the new cluster begins.
+	// The rest is for a whole cluster.
 
 	// Branch says that the original still runs, so whatever writes to other systems starts paused.
 	Branch bool
@@ -93,7 +93,7 @@ type Restore struct {
 func (r *Restore) OfCluster() bool { return r.Source.IsZero() }
 
 // BeginRestore asks the controller to create the topics of a restore, and for a cluster its other metadata. The
-// response is RestoreRecorded. It needs feature level 4.
+// response is RestoreRecorded.
 type BeginRestore struct {
 	Head
 	By           Requester

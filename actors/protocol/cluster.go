@@ -26,7 +26,7 @@ type Registration struct {
 	ShutDownBy [16]byte
 	// Former are the member ids that it had with the same partition data, before its metadata log was replaced.
 	Former []uint64
-	// Seen is from before this start. It is zero below feature level 4.
+	// Seen is from before this start.
 	Seen MetadataSeen
 	// Empty says that its log directories have never held a partition.
 	Empty bool

@@ -266,7 +266,7 @@ type ElectLeaders struct {
 	Unclean    bool
 	Partitions []NamedPartition
 	By         Requester
-	// AcceptLoss ends the reports of automatic unclean elections, and holds no election. It needs feature level 4.
+	// AcceptLoss ends the reports of automatic unclean elections, and holds no election.
 	AcceptLoss bool
 }
 

@@ -462,7 +462,7 @@ type LagsMeasured struct {
 // MeasuredLag is what waits behind one position.
 type MeasuredLag struct {
 	Records   int64 // offsets up to the high watermark; -1: the node does not lead the partition
-	Timestamp int64 // of the first record, in milliseconds; -1: unknown; -2, from level 5: there is none
+	Timestamp int64 // of the first record, in milliseconds; -1: unknown; -2: there is none
 }
 
 // AwaitCoordinator asks a node to say when it coordinates a group or a transactional id and its shard has loaded: its image may be older than that of

@@ -36,7 +36,7 @@ type HostedPartition struct {
 	Removing []NodeID // those that go when it is done
 	// UncleanEpoch is the leader epoch of the last unclean election, or 0.
 	UncleanEpoch LeaderEpoch
-	// PossibleLossEpoch is that of image.Partition, or -1 if the feature level does not record it.
+	// PossibleLossEpoch is that of image.Partition.
 	PossibleLossEpoch LeaderEpoch
 	// Truncations are those of image.Partition. Each node takes them from its own metadata.
 	Truncations []Truncation `wire:"-"`
@@ -48,8 +48,6 @@ type HostedPartition struct {
 	Successor *NodeID `wire:"-"`
 	// ForcedEpoch is image.Partition.ForcedEpoch of this node.
 	ForcedEpoch LeaderEpoch `wire:"-"`
-	// Seals says that the feature level allows a leader to persist that its tail was never acknowledged.
-	Seals bool `wire:"-"`
 	// MemberAtLoss says that this node is in image.Partition.MembersAtLoss, and that no metadata rollback is known.
 	MemberAtLoss bool `wire:"-"`
 }

@@ -32,12 +32,11 @@ type InSyncChange struct {
 	// that is committed.
 	Unfit bool
 	// Conflict, with Unfit, says that the leader is the unfit one: it lacks records below the high watermark of Node.
-	// It needs feature level 3.
 	Conflict bool
 	// Retained, with Unfit, says that the log is offline after an I/O error and stays as it is.
 	Retained bool
 	// HandedOver says that the successor named at PartitionEpoch has the leader's whole log, so that the pending
-	// handover can end. ISR is empty. It needs feature level 5.
+	// handover can end. ISR is empty.
 	HandedOver bool
 	// CatchingUp says instead that the successor is behind but advancing, which restarts HandoverTimeout.
 	CatchingUp bool

@@ -26,8 +26,7 @@ type Truncation struct {
 	End         int64
 }
 
-// TruncateMirror asks the controller to record a Truncation for partitions of a mirror topic: for all or for none. It
-// needs feature level 4.
+// TruncateMirror asks the controller to record a Truncation for partitions of a mirror topic: for all or for none.
 type TruncateMirror struct {
 	Head
 	Topic TopicID

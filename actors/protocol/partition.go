@@ -48,7 +48,7 @@ type Produce struct {
 	// takes the message. It is for local senders.
 	Reserved bool `wire:"-"`
 	// AppendAt, if set, has the batch refused with OffsetOutOfRange unless the log ends there. A former leader sets it
-	// on the batches that it forwards, from feature level 5.
+	// on the batches that it forwards.
 	AppendAt *int64
 	// Churning says that this is the first batch of a producer whose client has started very many. It does not get the
 	// reserve of a partition that is at its limit of producers. It is for local senders.

@@ -8,7 +8,7 @@ import "github.com/troupe-broker/troupe/actors"
 const RecoveryEpochGap LeaderEpoch = 1000
 
 // DescribeReplicaLogs is the controller's request for the state of a broker's logs before an election. It goes to
-// ReplicasRouter and needs feature level 3. Source: GetReplicaLogInfo of KIP-966.
+// ReplicasRouter. Source: GetReplicaLogInfo of KIP-966.
 type DescribeReplicaLogs struct {
 	Head
 	Partitions []TopicPartition

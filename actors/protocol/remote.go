@@ -36,7 +36,7 @@ type RemoteStore struct {
 }
 
 // NoteRemoteStore asks the controller to record the catalog that the cluster uses. Each success changes the metadata,
-// which lets the catalog tell the cluster from a copy of it. It needs feature level 4.
+// which lets the catalog tell the cluster from a copy of it.
 type NoteRemoteStore struct {
 	Head
 	// Store is not recorded if its ID is empty. Another ID than the recorded one is refused unless Replace is set, and
@@ -45,7 +45,7 @@ type NoteRemoteStore struct {
 	Replace bool
 	// Epochs are partitions whose leader epochs the catalog has already used, because the metadata was rolled back.
 	Epochs []UsedEpoch
-	// Active, unless nil, replaces the active store. It needs feature level 5.
+	// Active, unless nil, replaces the active store.
 	Active *ActiveStore
 }
 

@@ -23,7 +23,7 @@ type PullRecords struct {
 	// Throttled: those that follower.replication.throttled.replicas names get nothing now, if they are behind. A leader's node from before there was this field
 	// sends them what it has.
 	Throttled bool
-	// Credit is zero below feature level 5. The leader then holds one request.
+	// With a zero Credit, the leader holds one request.
 	Credit PullCredit
 }
 

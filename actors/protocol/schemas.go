@@ -14,7 +14,7 @@ const (
 	SchemasMarker = "schema.registry.store"
 	// SchemasReadOnly is the setting of SchemasTopic that keeps the built-in registry from writing to it.
 	SchemasReadOnly = "schema.registry.read.only"
-	// SchemasRouter takes ReadSchemas and WriteSchemas on the leader of SchemasTopic, from feature level 3 on.
+	// SchemasRouter takes ReadSchemas and WriteSchemas on the leader of SchemasTopic.
 	SchemasRouter = "schemas"
 )
 

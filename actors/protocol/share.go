@@ -282,7 +282,7 @@ type EndShareSession struct {
 }
 
 // ReserveShareMember asks another broker to give a member of a share group no records, so that the last delivery of a
-// record can be all that the member holds. It needs feature level 4.
+// record can be all that the member holds.
 type ReserveShareMember struct {
 	Head
 	GroupID, MemberID string

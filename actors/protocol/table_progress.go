@@ -10,7 +10,6 @@ func ofTables() []codec.Entry {
 }
 
 // TableProgress lets retention wait for Iceberg tables that another node writes. It has no response, and is repeated.
-// It needs feature level 5.
 type TableProgress struct {
 	From NodeID
 	// Tables are among those that the sender writes.

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/codec"
 )
 
-// MonitorRouter takes Vitals and ProbeLink. Nodes send neither below feature level 5.
+// MonitorRouter takes Vitals and ProbeLink.
 const MonitorRouter = "monitor"
 
 func ofMonitors() []codec.Entry {

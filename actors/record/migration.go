@@ -3,8 +3,8 @@ package record
 // The tagged fields with which a migration controls troupe brokers. Their values are JSON. Each is sent in a request
 // that is otherwise empty, so a broker that ignores the field changes nothing.
 const (
-	// MigrationTag is a field of DescribeCluster, with a MigrationRequest or a MigrationResponse. A cluster below
-	// feature level 4 responds without it.
+	// MigrationTag is a field of DescribeCluster, with a MigrationRequest or a MigrationResponse. Apache Kafka
+	// responds without it.
 	MigrationTag = 30001
 	// CredentialTag is a field of the AlterUserScramCredentials request, with a StoredCredential.
 	CredentialTag = 30002

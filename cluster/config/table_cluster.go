@@ -115,8 +115,8 @@ var brokerClusterKeys = []Key{
 		Doc: "Milliseconds without progress after which a disk or a link between brokers counts as stalled " +
 			"(not in Kafka)."},
 	{Name: "auto.demotion.enable", Type: Boolean, Default: "true", Update: ClusterWide, Enforced: true,
-		Doc: "Whether a broker that is stalled or much slower than its peers gives up leadership and leaves ISRs; " +
-			"needs feature level 5 (not in Kafka)."},
+		Doc: "Whether a broker that is stalled or much slower than its peers gives up leadership and leaves ISRs " +
+			"(not in Kafka)."},
 	{Name: "auto.demotion.slow.flush.ms", Type: Int, Default: "10", Valid: atLeast(1), Update: ClusterWide,
 		Enforced: true,
 		Doc:      "Flush latency below which a disk never counts as slow, in milliseconds (not in Kafka)."},

@@ -39,9 +39,6 @@ func (d *decider) createACLs(c *protocol.CreateACLs) *protocol.ACLsCreated {
 }
 
 func (d *decider) checkACL(a protocol.ACL) protocol.Fault {
-	if f := d.img.Lacks(image.LevelACLs, "ACLs"); f.Failed() {
-		return f
-	}
 	invalid := func(format string, args ...any) protocol.Fault {
 		return fault(protocol.InvalidRequest, fmt.Sprintf(format, args...))
 	}
@@ -69,7 +66,6 @@ func (d *decider) checkACL(a protocol.ACL) protocol.Fault {
 		if why := acl.MembershipProblem(a); why != "" {
 			return invalid("The ACL on %s would have no effect: %s", a.Name, why)
 		}
-		return d.img.Lacks(image.LevelRoles, "roles")
 	}
 	return protocol.Fault{}
 }

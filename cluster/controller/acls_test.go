@@ -12,7 +12,6 @@ import (
 
 func TestRulesAreMadeAndTakenAway(t *testing.T) {
 	img, now := joined(t)
-	img, _ = img.Apply(3, []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelACLs}})
 	good := protocol.ACL{
 		Resource: protocol.ACLTopic, Name: "t", Pattern: protocol.ACLLiteral, Principal: "User:a", Host: "*", Operation: protocol.ACLRead, Permission: protocol.ACLAllow,
 	}
@@ -53,7 +52,7 @@ func TestRulesAreMadeAndTakenAway(t *testing.T) {
 // Raft waits while a request is decided, and its answer is in memory as a whole.
 func TestFiltersOfOneRequestAreBounded(t *testing.T) {
 	img, now := joined(t)
-	records := []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelACLs}}
+	var records []image.Record
 	all := protocol.ACLFilter{Resource: protocol.ACLTopic, Pattern: protocol.ACLAnyPattern, Operation: protocol.ACLAnyOperation, Permission: protocol.ACLAnyPermission}
 	none, each := all, []protocol.ACLFilter{}
 	none.Operation = protocol.ACLWrite
@@ -84,28 +83,15 @@ func TestFiltersOfOneRequestAreBounded(t *testing.T) {
 	}
 }
 
-// Nodes of the release before would stop at a record that they do not know.
-func TestRulesWaitForTheLevel(t *testing.T) {
-	img, now := joined(t)
-	img, _ = img.Apply(3, []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelFirst}})
-	d := Decide(img, now, &protocol.CreateACLs{ACLs: make([]protocol.ACL, 1)})
-	if f := d.Answer.(*protocol.ACLsCreated).Faults[0]; f.Code != protocol.UnsupportedVersion || len(d.Records) != 0 {
-		t.Errorf("%+v", f)
-	}
-}
-
-func TestRoleMembershipsWaitForTheLevelAndMustHaveAnEffect(t *testing.T) {
+func TestRoleMembershipsMustHaveAnEffect(t *testing.T) {
 	img, now := joined(t)
 	good := acl.Membership("ops", "Group:sre")
 	create := func(a protocol.ACL) protocol.Code {
 		d := Decide(img, now, &protocol.CreateACLs{ACLs: []protocol.ACL{a}})
 		return d.Answer.(*protocol.ACLsCreated).Faults[0].Code
 	}
-	for i, want := range []protocol.Code{protocol.UnsupportedVersion, protocol.None} {
-		level := &image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelRoles - 1 + int16(i)}
-		if img, _ = img.Apply(int64(3+i), []image.Record{level}); create(good) != want {
-			t.Errorf("at level %d: %v", level.Level, create(good))
-		}
+	if code := create(good); code != protocol.None {
+		t.Errorf("%v: %v", good, code)
 	}
 	for _, change := range []func(*protocol.ACL){
 		func(a *protocol.ACL) { a.Permission = protocol.ACLDeny },

@@ -11,7 +11,6 @@ import (
 )
 
 const (
-	activeStore = "moves of tiered storage"
 	// activeStoreBytesMax bounds the text in an ActiveStore.
 	activeStoreBytesMax = 256 << 10
 	// locationSeparator is in no location.
@@ -22,8 +21,6 @@ const (
 func (d *decider) checkActiveStore(s *protocol.ActiveStore) protocol.Fault {
 	switch {
 	case s == nil:
-	case d.img.Level() < image.LevelActiveStore:
-		return d.img.Lacks(image.LevelActiveStore, activeStore)
 	case len(strings.Join(slices.Concat(s.Locations, s.Entries), " "))+len(s.Move.From) > activeStoreBytesMax,
 		min(s.ForkEpoch, s.ClaimEpoch) < 0:
 		return fault(protocol.InvalidRequest, "The active store is too large, or has a negative epoch.")
@@ -56,7 +53,7 @@ func StoresOf(img *image.Image, node protocol.NodeID) (s protocol.StoreLocations
 // tracksForks reports whether restarts of the whole cluster are recorded in the active store.
 func tracksForks(img *image.Image, now *Now) bool {
 	url, _ := config.Find(now.Static, config.RemoteURL)
-	return img.Level() >= image.LevelActiveStore && (url != "" || img.RemoteStore().ID != "")
+	return url != "" || img.RemoteStore().ID != ""
 }
 
 // highestTierableEpoch returns the highest leader epoch of the topics that are tiered or can be.

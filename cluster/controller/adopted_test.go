@@ -9,7 +9,7 @@ import (
 
 // adoptedImage has a partition whose stale replica on node 1 is live, while node 2 has not started.
 func adoptedImage(awaited int) *image.Image {
-	img, _ := image.Empty().Apply(1, append(initial(image.Empty()),
+	img, _ := image.Empty().Apply(1, append(initial(image.Empty(), image.LevelOldest),
 		&image.ClusterFounded{ClusterID: "c"},
 		&image.BrokerRegistered{Node: 1, Member: 1, Incarnation: [16]byte{1}},
 		&image.BrokerRegistered{Node: 2, Member: 2, Fenced: true},

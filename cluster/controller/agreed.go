@@ -48,10 +48,10 @@ func withAgreed(
 	next, _ := img.Apply(img.MetadataOffset+1, records)
 	agreed := next.AgreedConfig()
 	if len(agreed) == 0 {
-		if next.Level() < image.LevelRecovery || len(next.Nodes()) < 2 || len(own) == 0 {
+		if len(next.Nodes()) < 2 || len(own) == 0 {
 			return records
 		}
-		agreed = config.Agreed(now.Static) // the controller was alone, or has refused nodes with other values
+		agreed = config.Agreed(now.Static) // the controller was alone, or its earlier release refused other values
 		records = append(records, replaceConfig(image.AgreedResource, nil, agreed)...)
 	}
 	proposed := differing(own, agreed)

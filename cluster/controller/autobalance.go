@@ -12,10 +12,13 @@ import (
 	"github.com/troupe-broker/troupe/cluster/placement"
 )
 
+// levelBalancing is the feature level that brought automatic balancing and repair.
+const levelBalancing = 3
+
 // withEarlierDefaults turns balancing and repair off in a cluster that was created without them, unless static has
 // these settings.
 func withEarlierDefaults(img *image.Image, static []protocol.ConfigEntry) []protocol.ConfigEntry {
-	if img.ClusterID == "" || img.BootstrapLevel >= image.LevelBalancing {
+	if img.ClusterID == "" || img.BootstrapLevel >= levelBalancing {
 		return static
 	}
 	return config.Sort(append([]protocol.ConfigEntry{

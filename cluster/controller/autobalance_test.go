@@ -24,7 +24,7 @@ func threeBrokers(t *testing.T) *stage {
 func TestOnlyNewClustersBalanceAndRepairByDefault(t *testing.T) {
 	check := func(s *stage, balance bool, repair time.Duration) {
 		t.Helper()
-		restored, _ := image.Empty().Apply(s.img.MetadataOffset, Snapshot(s.img))
+		restored, _ := image.Empty().Apply(s.img.MetadataOffset, slices.Collect(s.img.Records))
 		if got := BalancerSettings(restored, s.now); got.Balance != balance || got.RepairAfter != repair {
 			t.Errorf("got %+v, want %v and %v\n%s", got, balance, repair, &s.out)
 		}
@@ -35,7 +35,7 @@ func TestOnlyNewClustersBalanceAndRepairByDefault(t *testing.T) {
 	old := newStage(t)
 	old.fold([]image.Record{
 		&image.ClusterFounded{ClusterID: "the-cluster"},
-		&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelBalancing},
+		&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelOldest},
 	})
 	check(old.runAll("join 1"), false, -time.Millisecond)
 	check(old.runAll("static auto.replica.repair.after.ms=1000"), false, time.Second)
@@ -45,7 +45,7 @@ func TestOnlyNewClustersBalanceAndRepairByDefault(t *testing.T) {
 func TestPinsSurviveElectionsSnapshotsAndNewBrokers(t *testing.T) {
 	s := threeBrokers(t).runAll("create a @0=1,2 @1=1,2 @2=1,2 / b partitions=2 rf=3", "reassign b:1=3,2,1",
 		"fence 2", "admit 2", "join 4 member=4", "fill")
-	restored, _ := image.Empty().Apply(s.img.MetadataOffset, Snapshot(s.img))
+	restored, _ := image.Empty().Apply(s.img.MetadataOffset, slices.Collect(s.img.Records))
 	for i, p := range Partitions(restored) {
 		if want := i != 3; p.Pinned != want || slices.Contains(p.Replicas, 4) == want {
 			t.Errorf("%+v\n%s", p, &s.out)

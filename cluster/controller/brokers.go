@@ -7,13 +7,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-// Lead is the records by which the broker that became the controller begins: all in one entry. The first of a cluster founds it, one of a
-// cluster from before there were levels gives it the first; and it registers itself, unless this very incarnation is registered. It serves as soon
-// as it has opened its logs, so it is not fenced meanwhile.
+// Lead is the records by which the broker that became the controller begins: all in one entry. The first of a cluster founds it.
+// It registers itself, unless this very incarnation is registered. It serves as soon as it has opened its logs, so it is
+// not fenced meanwhile.
 //
 // The image must be complete: everything committed before is folded in.
 func Lead(img *image.Image, now Now, clusterID string, self *protocol.Registration) []image.Record {
@@ -21,8 +20,8 @@ func Lead(img *image.Image, now Now, clusterID string, self *protocol.Registrati
 	if img.ClusterID == "" {
 		out = append(out, &image.ClusterFounded{ClusterID: clusterID, Level: image.SupportedLevel(false)})
 		out = append(out, beginBootstrap(&now)...)
+		out = append(out, initial(img, image.SupportedLevel(false))...)
 	}
-	out = append(out, initial(img)...)
 	before, ok := img.Node(self.Node)
 	switch {
 	case !ok || before.Incarnation != self.Incarnation:
@@ -46,7 +45,7 @@ func register(img *image.Image, now *Now, r *protocol.Registration, fenced bool)
 	next, _ := img.Apply(img.MetadataOffset+1, out)
 	proven := ok && r.ShutDownBy != [16]byte{} && r.ShutDownBy == before.Incarnation
 	// The directory of a removed broker is forgotten, but its partitions may still wait for it.
-	elsewhere := ok && before.Member != 0 && before.Member != r.Member || !ok && r.Empty && img.Term().ID != 0
+	elsewhere := ok && before.Member != 0 && before.Member != r.Member || !ok && r.Empty
 	back := &returned{newElectorate(next, now), r, elsewhere, proven,
 		ok && slices.Contains(r.Former, before.Member)}
 	for t := range next.EachTopic {
@@ -95,7 +94,7 @@ func (b *returned) to(t *image.Topic, number int32, p *image.Partition) image.Re
 	v.elect()
 	if v.Leader == node && !mutation.Is(mutation.EpochOutlivesLeader) {
 		v.LeaderEpoch = p.LeaderEpoch + 1
-		if b.lineage && !b.proven && len(p.Replicas) == 1 { // with more replicas, install does this
+		if !b.proven && len(p.Replicas) == 1 { // with more replicas, install does this
 			v.RestartEpoch = v.LeaderEpoch
 		}
 	}
@@ -138,19 +137,6 @@ func (d *decider) stranger(c *protocol.RegisterBroker) protocol.Fault {
 	for _, n := range d.img.Nodes() {
 		if n.Member == r.Member && n.ID != r.Node {
 			return fault(protocol.DuplicateBrokerRegistration, fmt.Sprintf("the metadata log directory belongs to node %d: a directory cannot be copied to another node", n.ID))
-		}
-	}
-	if d.img.Level() >= image.LevelRecovery {
-		return protocol.Fault{} // the node uses the cluster's values: see withAgreed
-	}
-	for i, own := range config.Agreed(d.now.Static) {
-		if i >= len(r.Agreed) || own == r.Agreed[i] {
-			continue
-		}
-		if _, decided := config.Find(d.img.DefaultBrokerConfig(), own.Key); !decided {
-			return fault(protocol.InvalidConfig, fmt.Sprintf("%s is %s on broker %d and %s on broker %d, and must be the same on all: "+
-				"give all nodes the same value; to change it node by node, first run 'troupe cluster upgrade'",
-				own.Key, r.Agreed[i].Value, r.Node, own.Value, d.now.Self))
 		}
 	}
 	return protocol.Fault{}

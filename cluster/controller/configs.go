@@ -141,7 +141,7 @@ func (d *decider) settingsOf(r protocol.AlterResource) ([]protocol.ConfigEntry, 
 		if r.Name == "" {
 			return nil, fault(protocol.InvalidRequest, "Subscription name can't be empty")
 		}
-		return d.img.ClientMetricsConfig(r.Name), d.img.Lacks(image.LevelACLs, "client metrics subscriptions")
+		return d.img.ClientMetricsConfig(r.Name), protocol.Fault{}
 	case protocol.ResourceGroup:
 		if r.Name == "" {
 			return nil, fault(protocol.InvalidRequest, "Default group resources are not allowed.")

@@ -323,7 +323,7 @@ func (d *decider) addPartitions(r *replicaSets, first int32) {
 		if first > 0 {
 			p.LeaderEpoch = addedPartitionEpoch(d.img)
 		}
-		p.Pinned = !r.placed && d.img.Level() >= image.LevelBalancing
+		p.Pinned = !r.placed
 		for _, id := range set {
 			if r.live[id] {
 				p.ISR = append(p.ISR, id)

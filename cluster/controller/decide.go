@@ -27,7 +27,7 @@ type Now struct {
 	// Alive reports whether the process of another registered broker was heard of just now. Nil: none was.
 	Alive func(protocol.NodeID) bool
 	// Logs returns what the replicas of a leaderless partition have reported, and has the others requested.
-	// Nil: logs are not compared, as below image.LevelRecovery.
+	// Nil: logs are not compared.
 	Logs func(protocol.TopicPartition, *image.Partition) Survey
 	// Full and Busy are the brokers that new replicas and new leaders avoid, according to gossip.
 	Full, Busy []protocol.NodeID

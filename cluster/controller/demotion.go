@@ -13,9 +13,6 @@ const redundancyMin = 2
 
 // SetDemotions returns the records that make the image's demotions the wanted ones. Demote then carries them out.
 func SetDemotions(img *image.Image, wanted []protocol.Demotion) (out []image.Record) {
-	if img.Level() < image.LevelDemotion {
-		return nil
-	}
 	present := img.Demotions()
 	for _, d := range present {
 		if !slices.ContainsFunc(wanted, func(w protocol.Demotion) bool { return w.Node == d.Node }) {

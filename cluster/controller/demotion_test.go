@@ -100,7 +100,7 @@ func TestAnEligibleReplicaReplacesOnlyAStalledLeader(t *testing.T) {
 
 func TestADemotedNodeLeadsAgainOnlyAfterItsRestoration(t *testing.T) {
 	s := threeBrokers(t).runAll("create t @0=2,3").demote(slowNode)
-	restored, _ := image.Empty().Apply(s.img.MetadataOffset, Snapshot(s.img))
+	restored, _ := image.Empty().Apply(s.img.MetadataOffset, slices.Collect(s.img.Records))
 	if !slices.Equal(restored.Demotions(), []protocol.Demotion{slowNode}) {
 		t.Errorf("a snapshot has the demotions %v", restored.Demotions())
 	}

@@ -23,7 +23,7 @@
 //
 // # Planned handovers
 //
-// From image.LevelHandover on, no decision replaces a leader that is registered, not fenced and has its log. Instead
+// No decision replaces a leader that is registered, not fenced and has its log. Instead
 // ballot.close keeps it in its role and in the ISR, and names a successor (handover.go). That covers controlled
 // shutdown, elections, balancing, maintenance, and the end of a reassignment. The leader stops appending, and confirms
 // once the successor has its whole log; the decision is then made again and takes effect. If the leader neither
@@ -33,12 +33,12 @@
 //
 // # Comparing logs
 //
-// A disk can be rolled back while its broker is down. So from image.LevelRecovery on, a member of the ISR or ELR that
+// A disk can be rolled back while its broker is down. So a member of the ISR or ELR that
 // restarts without proof of a clean shutdown is unverified until a leader adds it to the ISR again. If no verified
 // member is live, the partition loses its leader, the replicas report their logs (Now.Logs), and recovery.go elects one
 // that has every committed record. A follower that refuses to truncate starts the same election.
 //
-// From image.LevelLineage on, a partition remembers the elections that may have lost records (PossibleLossEpoch), and
+// A partition remembers the elections that may have lost records (PossibleLossEpoch), and
 // lineage.go guards against a rollback of the metadata itself. remote.go has the rules of tiered storage.
 //
 // # Who has a partition

@@ -5,23 +5,32 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-// initial are the features of a cluster that has no level record; none is lowered. A new cluster starts at the newest
-// level. Existing data stays at the first, so that the release that wrote it can open it until the operator finalises.
-func initial(img *image.Image) (out []image.Record) {
-	if img.Feature(image.LevelFeature) > 0 {
-		return nil // what was finalised is changed by UpdateFeatures alone
-	}
-	level := image.LevelFirst
-	if img.ClusterID == "" {
-		level = image.SupportedLevel(false)
-	}
+// initial returns the features that a cluster begins with at a level. It lowers none.
+func initial(img *image.Image, level int16) (out []image.Record) {
 	for _, f := range image.Features(level) {
 		if f.Recorded() && img.Feature(f.Name) < f.Max {
 			out = append(out, &image.FeatureLevelSet{Name: f.Name, Level: f.Max})
+		}
+	}
+	return out
+}
+
+// Upgrade returns the records that raise the metadata of an earlier release to image.LevelOldest, or none. They must be
+// committed before any other decision. What else the levels have added follows from the controller's term and from the
+// registrations of the nodes.
+func Upgrade(img *image.Image) (out []image.Record) {
+	switch {
+	case img.ClusterID == "" || img.Level() >= image.LevelOldest:
+		return nil
+	case img.Level() == 0: // written before there were levels
+		return initial(img, image.LevelOldest)
+	}
+	for _, f := range image.Features(image.LevelOldest) {
+		if f.Recorded() && img.Feature(f.Name) < f.Min { // a feature that the operator has lowered stays so
+			out = append(out, &image.FeatureLevelSet{Name: f.Name, Level: f.Min})
 		}
 	}
 	return out
@@ -39,25 +48,9 @@ func (d *decider) updateFeatures(c *protocol.UpdateFeatures) *protocol.FeaturesU
 		if u.Level != d.img.Feature(u.Name) {
 			records = append(records, &image.FeatureLevelSet{Name: u.Name, Level: u.Level})
 		}
-		if u.Name == image.LevelFeature {
-			records = append(records, d.comesWith(u.Level)...)
-		}
-	}
-	if d.img.Level() < image.LevelRecovery {
-		records = withAgreed(d.img, d.now, records, d.now.Self, config.Agreed(d.now.Static))
 	}
 	if !c.ValidateOnly {
 		d.add(records...)
-	}
-	return out
-}
-
-// comesWith are the features that cannot be off from a level of the cluster on, if they are.
-func (d *decider) comesWith(level int16) (out []image.Record) {
-	for _, f := range image.Features(level) {
-		if f.Recorded() && f.Name != image.LevelFeature && d.img.Feature(f.Name) < f.Min {
-			out = append(out, &image.FeatureLevelSet{Name: f.Name, Level: f.Min})
-		}
 	}
 	return out
 }

@@ -106,7 +106,7 @@ func TestPlannedLeaderChangeWaitsForConfirmationOrTimeout(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				e := newLineage(1, 2, 3)
 				plan(e)
-				e.img, _ = image.Empty().Apply(e.img.MetadataOffset, Snapshot(e.img))
+				e.img, _ = image.Empty().Apply(e.img.MetadataOffset, slices.Collect(e.img.Records))
 				e.expectPending(t, 1, 2)
 				if !slices.ContainsFunc(e.img.ServingNodes(), func(n *image.Node) bool { return n.ID == 1 }) {
 					t.Error("clients are not told of the leader")
@@ -122,18 +122,6 @@ func TestPlannedLeaderChangeWaitsForConfirmationOrTimeout(t *testing.T) {
 					t.Errorf("%+v, handover %+v, forced %+v", p, p.Handover(), p.ForcedHandovers())
 				}
 			})
-		}
-	}
-}
-
-func TestLeaderChangesAtOnceBelowLevelHandover(t *testing.T) {
-	for name, plan := range plannedChanges {
-		e := newLineage(1, 2, 3)
-		e.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelHandover - 1})
-		plan(e)
-		e.expect(t, name, 2)
-		if p := e.partition(); p.Handover() != nil || len(p.ForcedHandovers()) > 0 {
-			t.Errorf("%s: handover %+v, forced %+v", name, p.Handover(), p.ForcedHandovers())
 		}
 	}
 }

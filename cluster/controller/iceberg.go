@@ -5,7 +5,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cluster/image"
 )
 
 // checkIceberg checks a change of a topic's settings from has to will. A table that is already on can be altered even
@@ -22,8 +21,6 @@ func (d *decider) checkIceberg(topic string, has, will []protocol.ConfigEntry) p
 	case staysLocal(topic):
 		return fault(protocol.InvalidConfig, "The internal topic "+topic+" cannot have an Iceberg table: leave "+
 			config.IcebergEnable+" unset.")
-	case d.img.Level() < image.LevelIceberg:
-		return fault(protocol.InvalidConfig, d.img.Lacks(image.LevelIceberg, "Iceberg tables").Reason)
 	case !d.defaults().HasIceberg():
 		return fault(protocol.InvalidConfig, fmt.Sprintf("Node %d has no store for Iceberg tables. Set %s, %s or %s "+
 			"on every node and restart them.", d.now.Self, config.IcebergURL, config.RemoteURL, config.IcebergRESTURL))

@@ -5,31 +5,28 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cluster/image"
 )
 
 const tableOn = "iceberg.enable=true "
 
 func TestIcebergSettingsAreValidatedOnCreateAndAlter(t *testing.T) {
 	for _, row := range []struct {
-		level                            int16
 		static, topic, settings, refusal string
 	}{
-		{4, withStore, "t", tableOn, ""},
-		{4, "iceberg.storage.url=file:///tables", "t", tableOn, ""},
-		{4, "iceberg.rest.url=http://127.0.0.1:23181", "t", tableOn, ""},
-		{4, "", "t", "iceberg.enable=false iceberg.mode=upsert", ""},
-		{4, "", "t", tableOn, config.IcebergURL},
-		{3, withStore, "t", tableOn, "troupe cluster upgrade"},
-		{4, withStore, protocol.OffsetsTopic, tableOn, "internal topic"},
-		{4, withStore, protocol.SchemasTopic, tableOn, "internal topic"},
-		{4, withStore, "t", "iceberg.table.name=a/b", "ASCII letters"},
-		{4, withStore, "t", "iceberg.partition.by=bucket(id)", "bucket needs a positive number"},
+		{withStore, "t", tableOn, ""},
+		{"iceberg.storage.url=file:///tables", "t", tableOn, ""},
+		{"iceberg.rest.url=http://127.0.0.1:23181", "t", tableOn, ""},
+		{"", "t", "iceberg.enable=false iceberg.mode=upsert", ""},
+		{"", "t", tableOn, config.IcebergURL},
+		{withStore, protocol.OffsetsTopic, tableOn, "internal topic"},
+		{withStore, protocol.SchemasTopic, tableOn, "internal topic"},
+		{withStore, "t", "iceberg.table.name=a/b", "ASCII letters"},
+		{withStore, "t", "iceberg.partition.by=bucket(id)", "bucket needs a positive number"},
 	} {
 		t.Run(row.topic+" "+row.settings, func(t *testing.T) {
-			c := newTiering(t, row.level, row.static)
+			c := newTiering(t, row.static)
 			c.expect(c.create(row.topic, row.settings), row.refusal)
-			c = newTiering(t, row.level, row.static)
+			c = newTiering(t, row.static)
 			c.expect(c.create(row.topic, ""), "")
 			c.expect(c.alter(row.topic, row.settings, false), row.refusal)
 		})
@@ -38,7 +35,7 @@ func TestIcebergSettingsAreValidatedOnCreateAndAlter(t *testing.T) {
 
 func TestAnIcebergTableBelongsToOneTopic(t *testing.T) {
 	const same, taken = "iceberg.table.name=a_b ", "belongs to the topic a.b"
-	c := newTiering(t, 4, withStore)
+	c := newTiering(t, withStore)
 	c.expect(c.create("a.b", tableOn), "")
 	c.expect(c.create("c", tableOn+same), taken)
 	c.expect(c.create("c", same), "")
@@ -53,7 +50,7 @@ func TestAnIcebergTableBelongsToOneTopic(t *testing.T) {
 }
 
 func TestOneRequestCannotGiveAnIcebergTableToTwoTopics(t *testing.T) {
-	c := newTiering(t, 4, withStore)
+	c := newTiering(t, withStore)
 	var create protocol.CreateTopics
 	var alter protocol.AlterConfigs
 	for _, name := range []string{"a", "b"} {
@@ -73,7 +70,7 @@ func TestOneRequestCannotGiveAnIcebergTableToTwoTopics(t *testing.T) {
 
 func TestARestoredTopicKeepsItsTableUnlessAnotherHasTheName(t *testing.T) {
 	for other, want := range map[string]string{"x": "", "y": tableOn} {
-		c := newTiering(t, image.LevelIceberg, withStore)
+		c := newTiering(t, withStore)
 		c.create(other, tableOn)
 		c.restore(tableOn+"iceberg.table.name=x", "")
 		c.expectKept(want + "iceberg.table.name=x")

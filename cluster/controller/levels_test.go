@@ -11,70 +11,66 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-// atLevelOne starts a controller on metadata without a level record, as release 48bb784 wrote it.
-func atLevelOne(t *testing.T) (*image.Image, Now) {
-	_, now := joined(t)
-	img, _ := image.Empty().Apply(1, []image.Record{&image.ClusterFounded{ClusterID: "c"}})
-	img, _ = img.Apply(2, Lead(img, now, "c", &protocol.Registration{Node: 1, Level: 2}))
-	if level := img.Feature(image.LevelFeature); level != image.LevelFirst {
-		t.Fatalf("existing data starts at level %d", level)
+// stored returns the metadata of two nodes at a level, with some features. Level 0 has no level record.
+func stored(level int16, features ...image.Record) *image.Image {
+	records := []image.Record{
+		&image.ClusterFounded{ClusterID: "c"}, &image.FeatureLevelSet{Name: image.LevelFeature, Level: level},
+		&image.BrokerRegistered{Node: 1, Level: level}, &image.BrokerRegistered{Node: 2, Member: 2, Level: level},
 	}
-	return img, now
+	img, _ := image.Empty().Apply(1, append(records, features...))
+	return img
 }
 
-func TestLevelTwoChangesWaitForTheUpgrade(t *testing.T) {
-	img, now := atLevelOne(t)
-	now.Static = []protocol.ConfigEntry{{Key: "default.replication.factor", Value: "3"}}
-	feature := func(name string, level int16) any {
-		update := protocol.FeatureUpdate{Name: name, Level: level, Way: protocol.Upgrade}
-		return &protocol.UpdateFeatures{Features: []protocol.FeatureUpdate{update}}
-	}
-	set := func(kind protocol.ResourceType, name, key string) any {
-		ops := []protocol.AlterOp{{ConfigEntry: protocol.ConfigEntry{Key: key, Value: "5"}}}
-		return &protocol.AlterConfigs{Resources: []protocol.AlterResource{{Type: kind, Name: name, Ops: ops}}}
-	}
-	create := func(factor int16, configs ...protocol.ConfigEntry) any {
-		topic := protocol.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: factor, Configs: configs}
-		return &protocol.CreateTopics{Topics: []protocol.NewTopic{topic}}
-	}
-	if d := Decide(img, now, feature("streams.version", 1)); len(d.Records) > 0 {
-		t.Error("streams.version was finalised at level 1")
-	}
-	upgraded, _ := img.Apply(3, Decide(img, now, feature(image.LevelFeature, 2)).Records)
-	restart := &protocol.Registration{Node: 1, Level: 2, Incarnation: [16]byte{1}}
-	upgraded, _ = upgraded.Apply(4, Lead(upgraded, now, "c", restart))
-	for i, command := range []any{
-		set(protocol.ResourceBroker, "", "cluster.max.partitions"),
-		set(protocol.ResourceGroup, "g", "share.delivery.count.limit"),
-		create(1, protocol.ConfigEntry{Key: "max.decompressed.message.bytes", Value: "5"}),
-		create(-1),
-		&protocol.DeleteTopics{Topics: []protocol.TopicRef{{ID: protocol.TopicID{9}, Stray: true}}},
-		&protocol.RegisterBroker{Cluster: "c", Broker: protocol.Registration{Node: 2, Member: 2, Level: 2}},
-	} {
-		d := Decide(img, now, command)
-		response, err := protocol.Table().Encode(nil, d.Answer, 0)
-		if err != nil || len(d.Records) > 0 || !strings.Contains(string(response), "troupe cluster upgrade") {
-			t.Errorf("command %d at level 1: %d records, %+v, %v", i, len(d.Records), d.Answer, err)
+func upgraded(img *image.Image) *image.Image {
+	img, _ = img.Apply(img.MetadataOffset+1, Upgrade(img))
+	return img
+}
+
+func TestEveryEarlierLevelIsUpgradedOnce(t *testing.T) {
+	for level := range image.LevelOldest {
+		img := upgraded(stored(level, &image.FeatureLevelSet{Name: "transaction.version", Level: 1}))
+		for _, f := range image.Features(image.LevelOldest) {
+			want := f.Max
+			if f.Name == "transaction.version" && level > 0 { // the operator has lowered it
+				want = 1
+			}
+			if got := img.Feature(f.Name); got != want {
+				t.Errorf("from level %d, %s is %d, want %d", level, f.Name, got, want)
+			}
 		}
-		if d := Decide(upgraded, now, command); len(d.Records) == 0 {
-			t.Errorf("command %d at level 2: %+v", i, d.Answer)
+		if again := Upgrade(img); len(again) > 0 {
+			t.Errorf("from level %d, a second upgrade has %+v", level, again)
+		}
+	}
+	for _, img := range []*image.Image{image.Empty(), stored(image.LevelOldest), stored(image.LevelNext)} {
+		if records := Upgrade(img); len(records) > 0 {
+			t.Errorf("level %d is changed by %+v", img.Level(), records)
 		}
 	}
 }
 
-func TestTheTableFormatJSONNeedsLevelFive(t *testing.T) {
-	img, _ := atLevelOne(t)
-	for value, want := range map[string]int16{"schema": 4, "json": 5, " json ": 5} {
-		change := &image.ConfigChanged{Resource: protocol.ResourceTopic, Key: "iceberg.value.format", Value: value}
-		if got, _ := recordLevel(img, change); got != want {
-			t.Errorf("%q needs level %d, want %d", value, got, want)
-		}
+func TestAnUpgradedClusterAgreesOnTheSettingsOfItsController(t *testing.T) {
+	img := upgraded(stored(2))
+	now := Now{Self: 1}
+	self := &protocol.Registration{Node: 1, Incarnation: [16]byte{1}, Agreed: config.Agreed(nil)}
+	img, _ = img.Apply(img.MetadataOffset+1, Lead(img, now, "c", self))
+	other := []protocol.ConfigEntry{{Key: "log.durability", Value: "os"}}
+	if value, _ := config.Find(Static(img, other), "log.durability"); value != "disk" {
+		t.Errorf("another node uses log.durability=%s", value)
 	}
 }
 
-// testdata/level1-settings.txt lists the dynamic settings of release 48bb784. It never changes.
-func TestEveryDynamicSettingHasItsLevel(t *testing.T) {
-	text, err := os.ReadFile("testdata/level1-settings.txt")
+func TestRecoveryUpgradesEarlierMetadata(t *testing.T) {
+	img, err := Rebuild(stored(2), "new")
+	if err != nil || img.Level() != image.LevelOldest || img.Feature("streams.version") != 1 || img.Term().ID == 0 {
+		t.Errorf("level %d, term %+v, %v", img.Level(), img.Term(), err)
+	}
+}
+
+// testdata/level5-settings.txt lists the dynamic settings of 0.5.0. It would ignore another one, refuse later changes
+// to the resource, or fail to start.
+func TestNewDynamicSettingsWaitForTheNextLevel(t *testing.T) {
+	text, err := os.ReadFile("testdata/level5-settings.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,9 +80,9 @@ func TestEveryDynamicSettingHasItsLevel(t *testing.T) {
 			if resource == protocol.ResourceBroker && k.Update == config.ReadOnly {
 				continue
 			}
-			level := settingLevel(resource, k.Name)
-			if slices.Contains(released, scope+" "+k.Name) != (level == image.LevelFirst) {
-				t.Errorf("%s setting %s has level %d: correct addedSettings", scope, k.Name, level)
+			allowed := isReleased(&image.ConfigChanged{Resource: resource, Key: k.Name})
+			if allowed != slices.Contains(released, scope+" "+k.Name) {
+				t.Errorf("correct isReleased for: %s %s", scope, k.Name)
 			}
 		}
 	}
@@ -95,29 +91,11 @@ func TestEveryDynamicSettingHasItsLevel(t *testing.T) {
 	check("broker", protocol.ResourceBroker, config.BrokerKeys())
 }
 
-func TestRecordTypesAfterLevelOneAreRefused(t *testing.T) {
-	const lastID = 13 // in release 48bb784
-	img, _ := atLevelOne(t)
+func TestNewRecordTypesWaitForTheNextLevel(t *testing.T) {
+	const lastID = 28 // in 0.5.0
 	for _, e := range recordTable.Entries() {
-		if f := checkLevel(img, e.Message.(image.Record)); e.ID > lastID && !f.Failed() {
-			t.Errorf("%T is allowed at level 1", e.Message)
+		if f := checkLevel(stored(image.LevelOldest), e.Message.(image.Record)); f.Failed() != (e.ID > lastID) {
+			t.Errorf("%T at level 5: %+v", e.Message, f)
 		}
-	}
-}
-
-func TestLevelOneSnapshotKeepsTombstones(t *testing.T) {
-	img, _ := atLevelOne(t)
-	for i := range byte(2) {
-		id := protocol.TopicID{i + 1}
-		records := []image.Record{&image.TopicCreated{Name: "t", ID: id}, &image.TopicDeleted{ID: id}}
-		img, _ = img.Apply(img.MetadataOffset+1, records)
-	}
-	records := Snapshot(img)
-	if f := checkLevel(img, records...); f.Failed() {
-		t.Error(f.Reason)
-	}
-	restored, _ := image.Empty().Apply(img.MetadataOffset, records)
-	if restored.Hash() != img.Hash() || len(restored.Gone()) != 2 {
-		t.Errorf("the restored image differs; tombstones: %v", restored.Gone())
 	}
 }

@@ -36,10 +36,10 @@ type Election struct {
 	Observers bool
 }
 
-// StartTerm returns the records with which a controller begins, or nil if img has them or has no lineage.
+// StartTerm returns the records with which a controller begins, or nil if img has them or is empty.
 func StartTerm(img *image.Image, now Now, e Election) []image.Record {
 	last := img.Term()
-	if img.Level() < image.LevelLineage || e.ID == 0 || last.ID == e.ID {
+	if img.ClusterID == "" || e.ID == 0 || last.ID == e.ID {
 		return nil
 	}
 	// Raft skips terms when it elects without some voter. That also shows if the winner failed before its first record.
@@ -100,7 +100,7 @@ func skipTopicEpochs(
 	for i, p := range t.EachPartition {
 		change := skipTo(t.ID, i, p, distantEpoch(max(p.LeaderEpoch, used), random))
 		if possibleLoss {
-			notePossibleLoss(change, p, img.Level() >= image.LevelSeals)
+			notePossibleLoss(change, p)
 		}
 		out = append(out, change)
 	}
@@ -108,30 +108,25 @@ func skipTopicEpochs(
 }
 
 // notePossibleLoss records that the leader of the change's epoch may lack acknowledged records.
-func notePossibleLoss(change *image.PartitionChanged, was *image.Partition, withMembers bool) {
+func notePossibleLoss(change *image.PartitionChanged, was *image.Partition) {
 	change.PossibleLossEpoch = change.LeaderEpoch
-	if withMembers {
-		change.MembersAtLoss = without(slices.Concat(was.ISR, was.ELR()), was.Unverified()...)
-	}
+	change.MembersAtLoss = without(slices.Concat(was.ISR, was.ELR()), was.Unverified()...)
 }
 
 // skipTieredEpochs makes it unlikely that a restored cluster and its original upload different records with the same
 // leader epoch. That includes the topics which either may turn into tiered ones later. The gap is small, because every
-// restart of the quorum adds one. From feature level 5 on, the fork epoch also tells their records apart if it happens.
+// restart of the quorum adds one. The fork epoch also tells their records apart if it happens.
 func skipTieredEpochs(img *image.Image, now *Now, termID uint64) (out []image.Record) {
 	if tracksForks(img, now) {
 		const half = int64(protocol.RecoveryEpochGap / 2)
 		epoch := protocol.SkipIDs(int64(highestTierableEpoch(img)), math.MaxInt32, half, half, termID)
 		return skipToForkEpoch(img, protocol.LeaderEpoch(epoch))
 	}
-	url, _ := config.Find(now.Static, config.RemoteURL)
 	for t := range img.EachTopic {
-		random := termID
-		if config.IsTiered(t.Config) {
-			random = now.Rand()
-		} else if url == "" || staysLocal(t.Name) {
+		if !config.IsTiered(t.Config) {
 			continue
 		}
+		random := now.Rand()
 		for i, p := range t.EachPartition {
 			epoch := protocol.SkipIDs(int64(p.LeaderEpoch), math.MaxInt32, 1, tieredEpochGapSpread, random)
 			out = append(out, skipTo(t.ID, i, p, protocol.LeaderEpoch(epoch)))
@@ -154,8 +149,7 @@ func skipTo(id protocol.TopicID, number int32, p *image.Partition, epoch protoco
 }
 
 func rolledBack(img *image.Image, r *protocol.Registration) bool {
-	return img.Level() >= image.LevelLineage && !img.Includes(r.Seen.Position) &&
-		!mutation.Is(mutation.RollbackUnnoticed)
+	return img.ClusterID != "" && !img.Includes(r.Seen.Position) && !mutation.Is(mutation.RollbackUnnoticed)
 }
 
 // detectRollback returns the records that follow if a registering broker has seen a committed entry that img lacks.

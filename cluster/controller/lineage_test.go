@@ -57,7 +57,7 @@ func TestRollbackIsDetectedEvenAfterASnapshot(t *testing.T) {
 		e.apply(StartTerm(e.img, e.now, Election{ID: 3, RaftTerm: 3})...)
 		e.fence(1)
 		before := e.img
-		e.img, _ = image.Empty().Apply(before.MetadataOffset, Snapshot(before))
+		e.img, _ = image.Empty().Apply(before.MetadataOffset, slices.Collect(before.Records))
 		if e.img.Term() != before.Term() {
 			t.Fatal("a snapshot changes the lineage")
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-func TestMigrationNeedsItsLevelAndOutlivesSnapshots(t *testing.T) {
-	img, now := atLevelOne(t)
+func TestMigrationOutlivesSnapshots(t *testing.T) {
+	img, now := joined(t)
 	now.Rand = func() uint64 { return 1 }
 	apply := func(records ...image.Record) bool {
 		img, _ = img.Apply(img.MetadataOffset+1, records)
@@ -22,18 +22,14 @@ func TestMigrationNeedsItsLevelAndOutlivesSnapshots(t *testing.T) {
 		ends := []protocol.MirrorEnd{{LeaderEpoch: epoch, End: end}}
 		return apply(Decide(img, now, &protocol.TruncateMirror{Topic: id, Ends: ends}).Records...)
 	}
-	apply(&image.TopicCreated{Name: "t", ID: id}, &image.FeatureLevelSet{Name: image.LevelFeature, Level: 3},
+	apply(&image.TopicCreated{Name: "t", ID: id},
 		&image.PartitionAdded{Topic: id, Leader: 1, Replicas: []protocol.NodeID{1}},
 		&image.ConfigChanged{Resource: protocol.ResourceTopic, Name: "t", Key: record.MirrorSource, Value: "s"})
-	if reserve() || truncate(0, 5) {
-		t.Fatal("accepted at level 3")
-	}
-	apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: 4})
 	got := []bool{reserve(), reserve(), truncate(0, 5), truncate(0, 1), truncate(1, 9), truncate(2, 7)}
 	if !slices.Equal(got, []bool{true, false, true, false, true, true}) {
 		t.Errorf("changed: %v", got)
 	}
-	restored, _ := image.Empty().Apply(img.MetadataOffset, Snapshot(img))
+	restored, _ := image.Empty().Apply(img.MetadataOffset, slices.Collect(img.Records))
 	topic, _ := restored.Topic("t")
 	p, _ := topic.Partition(0)
 	want := []protocol.Truncation{{LeaderEpoch: 1, End: 5}, {LeaderEpoch: 3, End: 7}}

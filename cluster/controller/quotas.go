@@ -40,9 +40,6 @@ func (d *decider) alterQuotas(c *protocol.AlterQuotas) *protocol.QuotasAltered {
 
 // quotaRecords is what changes of one entity come to, which the table has then.
 func (d *decider) quotaRecords(table *quota.Table, of protocol.QuotaEntity, changes []protocol.QuotaChange) (out []image.Record, _ protocol.Fault) {
-	if f := d.img.Lacks(image.LevelACLs, "quotas"); f.Failed() {
-		return nil, f
-	}
 	seen := map[string]bool{}
 	for _, c := range changes {
 		if seen[c.Key] {

@@ -16,7 +16,6 @@ func entry(key string, value float64, parts ...protocol.QuotaPart) protocol.Quot
 
 func TestQuotasAreSetAndRemoved(t *testing.T) {
 	img, now := joined(t)
-	img, _ = img.Apply(3, []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelACLs}})
 	user, client := protocol.QuotaPart{Type: "user", Name: "u"}, protocol.QuotaPart{Type: "client-id", Default: true}
 	ip := protocol.QuotaPart{Type: "ip", Name: "::ffff:10.0.0.1"}
 	const good = 4
@@ -62,16 +61,6 @@ func TestQuotasAreSetAndRemoved(t *testing.T) {
 	}
 	if img, _ = img.Apply(5, d.Records); img.Quotas().Len() != good-1 {
 		t.Errorf("%d entities", img.Quotas().Len())
-	}
-}
-
-// Nodes of the release before would stop at a record that they do not know.
-func TestQuotasWaitForTheLevel(t *testing.T) {
-	img, now := joined(t)
-	img, _ = img.Apply(3, []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelFirst}})
-	d := Decide(img, now, &protocol.AlterQuotas{Entries: []protocol.QuotaEntry{entry("producer_byte_rate", 1, protocol.QuotaPart{Type: "user", Name: "u"})}})
-	if f := d.Answer.(*protocol.QuotasAltered).Faults[0]; f.Code != protocol.UnsupportedVersion || len(d.Records) != 0 {
-		t.Errorf("%+v", f)
 	}
 }
 

@@ -77,7 +77,7 @@ func (d *decider) reassign(e *electorate, r *protocol.Reassignment, keepFactor b
 		}
 		b.reassign(r.Replicas)
 	}
-	if r.Pinning != protocol.KeepPin && d.img.Level() >= image.LevelBalancing {
+	if r.Pinning != protocol.KeepPin {
 		b.Pinned = r.Pinning != protocol.Unpin
 	}
 	if change := b.close(); change != nil {

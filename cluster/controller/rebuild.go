@@ -33,27 +33,23 @@ func Rebuild(old *image.Image, clusterID string) (*image.Image, error) {
 			if max(int64(was.LeaderEpoch), int64(was.PartitionEpoch)) > math.MaxInt32-2*epochJump {
 				return nil, fmt.Errorf("partition %d of topic %v has no epochs left", was.Partition, was.Topic)
 			}
-			r = rebuildPartition(*was, old.Level() >= image.LevelLineage)
+			r = rebuildPartition(*was)
 		}
 		records = append(records, r)
 	}
-	if old.Level() >= image.LevelLineage { // Raft's terms restart at 1
-		position := protocol.MetadataPosition{Term: old.Term().Term + 1, ID: xxhash.Sum64String(clusterID) | 1}
-		records = append(records, &image.TermStarted{MetadataPosition: position, RaftTerm: 1, Discontinuous: true})
-	}
+	records = append(records, Upgrade(old)...)
+	position := protocol.MetadataPosition{Term: old.Term().Term + 1, ID: xxhash.Sum64String(clusterID) | 1}
 	img, _ := image.Empty().Apply(old.MetadataOffset+offsetJump, append(records,
-		&image.FeatureLevelSet{Name: image.LevelFeature, Level: max(old.Level(), image.LevelRecovery)},
+		&image.TermStarted{MetadataPosition: position, RaftTerm: 1, Discontinuous: true}, // Raft's terms restart at 1
 		&image.ProducerIDsReserved{First: old.NextProducerID, Next: old.NextProducerID + producerIDJump},
 	))
 	return img, nil
 }
 
-func rebuildPartition(p image.PartitionAdded, lineage bool) *image.PartitionAdded {
+func rebuildPartition(p image.PartitionAdded) *image.PartitionAdded {
 	p.LeaderEpoch += epochJump
 	p.PartitionEpoch += epochJump
-	if lineage {
-		p.PossibleLossEpoch = p.LeaderEpoch
-	}
+	p.PossibleLossEpoch = p.LeaderEpoch
 	p.Handover, p.MembersAtLoss = nil, nil
 	p.Adding, p.Removing = nil, nil // a reassignment keeps both its old and its new replicas
 	awaitsUncleanElection := p.Leader == protocol.NoNode && len(p.Unverified) == 0

@@ -213,12 +213,9 @@ func (b *ballot) install(s Survey, leader protocol.NodeID) {
 	if len(b.Unverified) > 0 && len(s.online(b.Replicas)) < len(b.Replicas) {
 		b.LeaderEpoch += protocol.RecoveryEpochGap
 	}
-	if !b.lineage {
-		return
-	}
 	b.RestartEpoch = b.LeaderEpoch
 	if b.mayLose(s, s.Logs[leader]) && !mutation.Is(mutation.ElectionUnrecorded) {
-		notePossibleLoss(b.PartitionChanged, b.was, b.seals)
+		notePossibleLoss(b.PartitionChanged, b.was)
 	}
 }
 

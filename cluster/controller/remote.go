@@ -11,7 +11,6 @@ import (
 )
 
 const (
-	tieredStorage = "tiered storage"
 	// remoteStoreIDMax bounds the bytes of a catalog's ID. A longer one is refused.
 	remoteStoreIDMax = 255
 	// usedEpochMax is the highest leader epoch that can be skipped. It leaves room for later elections.
@@ -27,7 +26,7 @@ func staysLocal(topic string) bool {
 // withDefaultTiering applies remote.storage.new.topics to the sorted settings of a new topic.
 func (d *decider) withDefaultTiering(topic string, settings []protocol.ConfigEntry) []protocol.ConfigEntry {
 	if _, set := config.Find(settings, config.RemoteEnable); set || staysLocal(topic) ||
-		d.img.Level() < image.LevelTiering || !d.defaults().Bool(config.RemoteNewTopics) ||
+		!d.defaults().Bool(config.RemoteNewTopics) ||
 		IsSecret(d.img, d.now.Static, topic) || config.IsStateTopic(topic, d.now.Static) {
 		return settings
 	}
@@ -43,8 +42,6 @@ func (d *decider) checkTiering(topic string, has, will []protocol.ConfigEntry) p
 	case staysLocal(topic):
 		return fault(protocol.InvalidConfig, "The internal topic "+topic+" cannot use tiered storage, because "+
 			"brokers load it from local disk: leave "+config.RemoteEnable+" unset.")
-	case d.img.Level() < image.LevelTiering:
-		return fault(protocol.InvalidConfig, d.img.Lacks(image.LevelTiering, tieredStorage).Reason)
 	case !d.defaults().HasRemoteStorage():
 		return fault(protocol.InvalidConfig, fmt.Sprintf("Tiered Storage functionality is disabled in the broker: "+
 			"node %d has no %s. Set it on every node and restart them.", d.now.Self, config.RemoteURL))
@@ -62,8 +59,6 @@ func (d *decider) noteRemoteStore(c *protocol.NoteRemoteStore) protocol.Fault {
 	}
 	store, recorded := c.Store, d.img.RemoteStore()
 	switch {
-	case d.img.Level() < image.LevelTiering:
-		return d.img.Lacks(image.LevelTiering, tieredStorage)
 	case len(store.ID) > remoteStoreIDMax || store.Sequence < 0:
 		return fault(protocol.InvalidRequest, "The ID of the catalog is too long, or its sequence is negative.")
 	case slices.ContainsFunc(c.Epochs, func(e protocol.UsedEpoch) bool { return e.Used > usedEpochMax }):

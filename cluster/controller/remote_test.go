@@ -2,6 +2,7 @@ package controller
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,11 +27,10 @@ type tiering struct {
 	delta image.Delta // of the last change
 }
 
-func newTiering(t *testing.T, level int16, static string) *tiering {
+func newTiering(t *testing.T, static string) *tiering {
 	c := &tiering{t: t}
-	c.img, c.now = atLevelOne(t)
+	c.img, c.now = joined(t)
 	c.now.Static = config.Sort(parseSettings(static))
-	c.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: level})
 	c.apply(StartTerm(c.img, c.now, Election{ID: 1, RaftTerm: 2})...)
 	return c
 }
@@ -103,46 +103,37 @@ func (c *tiering) expect(f protocol.Fault, refusal string) {
 func TestTieredSettingsAreValidatedOnCreateAndAlter(t *testing.T) {
 	const paused, localDefault = tierOn + "remote.log.copy.disable=true ", "log.local.retention.ms=9"
 	for _, row := range []struct {
-		level                            int16
 		static, topic, settings, refusal string
 	}{
-		{4, withStore, "t", tierOn + "cleanup.policy=compact", ""},
-		{3, withStore, "t", "remote.storage.enable=True", "troupe cluster upgrade"},
-		{3, "", "t", tierOff + "remote.log.copy.disable=true local.retention.ms=9 retention.ms=1", ""},
-		{4, "", "t", tierOn, config.RemoteURL},
-		{4, withStore, protocol.OffsetsTopic, tierOn, "internal topic"},
-		{4, withStore, protocol.TransactionsTopic, tierOn, "internal topic"},
-		{4, withStore, "__share_group_state", tierOn, "internal topic"},
-		{4, withStore, protocol.SchemasTopic, tierOn, "internal topic"},
-		{4, withStore, "t", tierOn + "local.retention.ms=9 retention.ms=8", "more than retention.ms"},
-		{4, withStore, "t", tierOn + "local.retention.bytes=9 retention.bytes=8", "more than retention.bytes"},
-		{4, withStore, "t", tierOn + "local.retention.ms=-1", "must not be -1"},
-		{4, withStore, "t", tierOn + "local.retention.ms=9 retention.ms=-1 local.retention.bytes=-1", ""},
-		{4, withStore + localDefault, "t", tierOn + "retention.ms=8", "more than retention.ms"},
-		{4, tieredByDefault + localDefault, "t", tierOn + "retention.ms=8", ""},
-		{4, withStore, "t", paused, ""},
-		{4, withStore, "t", paused + "local.retention.ms=8 retention.ms=8", ""},
-		{4, withStore, "t", paused + "local.retention.ms=7 retention.ms=8", "must equal retention.ms"},
-		{4, withStore, "t", paused + "local.retention.bytes=7", "must equal retention.bytes"},
+		{withStore, "t", tierOn + "cleanup.policy=compact", ""},
+		{"", "t", tierOn, config.RemoteURL},
+		{withStore, protocol.OffsetsTopic, tierOn, "internal topic"},
+		{withStore, protocol.TransactionsTopic, tierOn, "internal topic"},
+		{withStore, "__share_group_state", tierOn, "internal topic"},
+		{withStore, protocol.SchemasTopic, tierOn, "internal topic"},
+		{withStore, "t", tierOn + "local.retention.ms=9 retention.ms=8", "more than retention.ms"},
+		{withStore, "t", tierOn + "local.retention.bytes=9 retention.bytes=8", "more than retention.bytes"},
+		{withStore, "t", tierOn + "local.retention.ms=-1", "must not be -1"},
+		{withStore, "t", tierOn + "local.retention.ms=9 retention.ms=-1 local.retention.bytes=-1", ""},
+		{withStore + localDefault, "t", tierOn + "retention.ms=8", "more than retention.ms"},
+		{tieredByDefault + localDefault, "t", tierOn + "retention.ms=8", ""},
+		{withStore, "t", paused, ""},
+		{withStore, "t", paused + "local.retention.ms=8 retention.ms=8", ""},
+		{withStore, "t", paused + "local.retention.ms=7 retention.ms=8", "must equal retention.ms"},
+		{withStore, "t", paused + "local.retention.bytes=7", "must equal retention.bytes"},
 	} {
 		t.Run(row.topic+" "+row.settings, func(t *testing.T) {
-			c := newTiering(t, row.level, row.static)
+			c := newTiering(t, row.static)
 			c.expect(c.create(row.topic, row.settings), row.refusal)
-			c = newTiering(t, row.level, row.static)
+			c = newTiering(t, row.static)
 			c.expect(c.create(row.topic, tierOff), "")
 			c.expect(c.alter(row.topic, row.settings, false), row.refusal)
 		})
 	}
-	enable := &image.ConfigChanged{Resource: protocol.ResourceTopic, Key: config.RemoteEnable, Value: "true"}
-	for _, r := range []image.Record{enable, &image.RemoteGenerationSet{}, &image.RemoteStoreSet{}} {
-		if !checkLevel(newTiering(t, 3, "").img, r).Failed() {
-			t.Errorf("%T is allowed at level 3", r)
-		}
-	}
 }
 
 func TestTurningTieredStorageOffRaisesTheGeneration(t *testing.T) {
-	c := newTiering(t, 4, withStore)
+	c := newTiering(t, withStore)
 	c.expect(c.create("t", ""), "")
 	for i, way := range []struct {
 		settings string
@@ -169,9 +160,7 @@ func TestTurningTieredStorageOffRaisesTheGeneration(t *testing.T) {
 }
 
 func TestNewTopicsAreTieredByDefault(t *testing.T) {
-	c := newTiering(t, 3, tieredByDefault)
-	c.expect(c.create("early", ""), "")
-	c.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: 4})
+	c := newTiering(t, tieredByDefault)
 	for _, name := range []string{"plain", protocol.OffsetsTopic, protocol.SchemasTopic} {
 		c.expect(c.create(name, ""), "")
 	}
@@ -188,10 +177,7 @@ func TestNewTopicsAreTieredByDefault(t *testing.T) {
 
 func TestNoteRemoteStoreKeepsTheCatalogAndItsHighestSequence(t *testing.T) {
 	store := func(id string, n int64) protocol.RemoteStore { return protocol.RemoteStore{ID: id, Sequence: n} }
-	if code := newTiering(t, 3, "").note(protocol.NoteRemoteStore{}); code != protocol.UnsupportedVersion {
-		t.Errorf("at level 3: %s", code.Name())
-	}
-	c := newTiering(t, 4, "")
+	c := newTiering(t, "")
 	for _, row := range []struct {
 		store   protocol.RemoteStore
 		replace bool
@@ -222,7 +208,7 @@ func TestNoteRemoteStoreKeepsTheCatalogAndItsHighestSequence(t *testing.T) {
 }
 
 func TestNoteRemoteStoreSkipsUsedEpochs(t *testing.T) {
-	c := newTiering(t, 4, withStore)
+	c := newTiering(t, withStore)
 	c.expect(c.create("t", tierOn), "")
 	used := func(number int32, current, used protocol.LeaderEpoch) protocol.UsedEpoch {
 		tp := protocol.TopicPartition{Topic: c.topic("t").ID, Partition: number}
@@ -242,13 +228,13 @@ func TestNoteRemoteStoreSkipsUsedEpochs(t *testing.T) {
 }
 
 func TestRemoteMetadataSurvivesSnapshotsAndRecovery(t *testing.T) {
-	c := newTiering(t, 4, withStore)
+	c := newTiering(t, withStore)
 	store := protocol.RemoteStore{ID: "a", Sequence: 3}
 	_ = c.note(protocol.NoteRemoteStore{Store: store})
 	empty := c.img.Sizes()
 	c.expect(c.create("t", tierOn), "")
 	c.expect(c.alter("t", deletesRemote, true), "")
-	restored, _ := image.Empty().Apply(c.img.MetadataOffset, logged(t, Snapshot(c.img)))
+	restored, _ := image.Empty().Apply(c.img.MetadataOffset, logged(t, slices.Collect(c.img.Records)))
 	rebuilt, err := Rebuild(c.img, "other")
 	if err != nil || restored.Hash() != c.img.Hash() {
 		t.Fatalf("a snapshot changes the hash, or: %v", err)
@@ -266,7 +252,7 @@ func TestRemoteMetadataSurvivesSnapshotsAndRecovery(t *testing.T) {
 }
 
 func TestRestartOfTheQuorumSkipsEpochsOfTieredTopics(t *testing.T) {
-	c := newTiering(t, 4, withStore)
+	c := newTiering(t, withStore)
 	c.expect(c.create("plain", ""), "")
 	untiered := c.img
 	c.expect(c.create("tiered", tierOn), "")
@@ -278,14 +264,14 @@ func TestRestartOfTheQuorumSkipsEpochsOfTieredTopics(t *testing.T) {
 	}
 	StartTerm(c.img, c.now, Election{ID: 2, RaftTerm: 3}) // a failover
 	before := c.img
-	for random, want := range map[uint64]protocol.LeaderEpoch{0: 1, 77: 78, math.MaxUint64: 1024} {
-		c.img, c.now.Rand = before, func() uint64 { return random }
-		c.apply(StartTerm(c.img, c.now, Election{ID: 2, RaftTerm: 3, Unanimous: true})...)
+	for id, want := range map[uint64]protocol.LeaderEpoch{2: 502, 77: 577, math.MaxUint64: 615} {
+		c.img = before
+		c.apply(StartTerm(c.img, c.now, Election{ID: id, RaftTerm: 3, Unanimous: true})...)
 		p := c.partition("tiered", 1)
 		if p.LeaderEpoch != want || p.Leader != 1 || p.PossibleLossEpoch() != 0 || len(c.delta.Partitions) != 4 {
-			t.Errorf("random %d: %+v, changed %v", random, p, c.delta.Partitions)
+			t.Errorf("term %d: %+v, changed %v", id, p, c.delta.Partitions)
 		}
-		if got := c.partition("plain", 1).LeaderEpoch; got != 3 { // by the term's ID
+		if got := c.partition("plain", 1).LeaderEpoch; got != want || c.img.ActiveStore().ForkEpoch != want {
 			t.Errorf("a topic that can become tiered has epoch %d", got)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 )
 
 const (
-	restores = "restores"
 	// restoreWarningsMax bounds those of one restore.
 	restoreWarningsMax = 20
 )
@@ -68,7 +67,7 @@ func (d *decider) beginRestore(c *protocol.BeginRestore) (f protocol.Fault) {
 	if was != nil && was.Phase > protocol.RestorePending {
 		return f // it was sent again
 	}
-	if f = cmp.Or(d.img.Lacks(image.LevelBackups, restores), d.bootstrapping(), d.checkRestore(c, was)); f.Failed() {
+	if f = cmp.Or(d.bootstrapping(), d.checkRestore(c, was)); f.Failed() {
 		return f
 	}
 	img := d.img

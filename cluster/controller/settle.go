@@ -56,8 +56,6 @@ type electorate struct {
 
 	registered func(protocol.NodeID) bool
 	logs       func(protocol.TopicPartition, *image.Partition) Survey // nil: logs are not compared
-	lineage    bool                                                   // elections that may lose records are recorded
-	seals      bool                                                   // MembersAtLoss is recorded
 	wall       time.Time
 
 	// avoided are demoted or in maintenance. Of these, leavers leave ISRs, and stalled make no progress at all.
@@ -72,12 +70,9 @@ func newElectorate(img *image.Image, now *Now) *electorate {
 	e.avoided, e.leavers, e.stalled = Avoided(img), img.ISRLeavers(), Stalled(img)
 	e.drains = func(id protocol.NodeID) bool {
 		n, ok := img.Node(id)
-		return ok && !n.Fenced && img.Level() >= image.LevelHandover
+		return ok && !n.Fenced
 	}
-	e.lineage, e.seals, e.wall = img.Term().ID != 0, img.Level() >= image.LevelSeals, now.Wall
-	if img.Level() >= image.LevelRecovery {
-		e.logs = now.Logs
-	}
+	e.logs, e.wall = now.Logs, now.Wall
 	return e
 }
 

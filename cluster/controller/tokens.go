@@ -24,9 +24,6 @@ const (
 func (d *decider) alterToken(c *protocol.AlterToken) *protocol.TokenAltered {
 	out := &protocol.TokenAltered{Answer: protocol.Answer{ID: c.ID}, Token: c.Token}
 	now := d.now.Wall.UnixMilli()
-	if out.Fault = d.img.Lacks(image.LevelTokens, "delegation tokens"); out.Failed() {
-		return out
-	}
 	if c.Change == protocol.CreateToken {
 		if out.Fault = d.checkToken(&c.Token, d.forgetTokens(now)); out.Failed() {
 			return out

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTokensLastAsLongAsTheyMay(t *testing.T) {
-	img, _ := image.Empty().Apply(0, []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelTokens}})
+	img, _ := image.Empty().Apply(0, []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelOldest}})
 	now := time.UnixMilli(1_000_000_000)
 	offset := int64(0)
 	ask := func(change protocol.TokenChange, by string, period time.Duration, token protocol.DelegationToken) *protocol.TokenAltered {
@@ -55,7 +55,7 @@ func TestTokensLastAsLongAsTheyMay(t *testing.T) {
 }
 
 func TestTokensThatEndedMakeRoom(t *testing.T) {
-	records := []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelTokens}}
+	var records []image.Record
 	for i := range tokensMax {
 		records = append(records, &image.TokenSet{DelegationToken: protocol.DelegationToken{ID: strconv.Itoa(i), Expiry: 1000}})
 	}

@@ -47,7 +47,7 @@ func TestARestoredTopicTakesChangesAsItsOriginalDoes(t *testing.T) {
 	states := []string{"", "retention.ms=5", tierOff, tierOff + deletesRemote, deletesRemote, tierOn,
 		"remote.log.copy.disable=true local.retention.ms=1"}
 	for _, first := range states {
-		c := newTiering(t, image.LevelBackups, withStore+"log.local.retention.ms=1000")
+		c := newTiering(t, withStore+"log.local.retention.ms=1000")
 		c.create("original", first)
 		c.restore(first, "")
 		own := first
@@ -65,7 +65,7 @@ func TestARestoredTopicTakesChangesAsItsOriginalDoes(t *testing.T) {
 }
 
 func TestTieringEndsOnceTheRestoredRecordsHaveExpired(t *testing.T) {
-	c := newTiering(t, image.LevelBackups, withStore)
+	c := newTiering(t, withStore)
 	c.restore(tierOn, "")
 	c.catalogSays(protocol.RestoredExpired)
 	c.expect(c.alter("t", tierOff+deletesRemote, false), "")
@@ -76,7 +76,7 @@ func TestTieringEndsOnceTheRestoredRecordsHaveExpired(t *testing.T) {
 
 func TestATopicThatAnEarlierReleaseRestoredIsProtected(t *testing.T) {
 	for _, own := range []string{"retention.ms=5", tierOff + deletesRemote} {
-		c := newTiering(t, image.LevelBackups, withStore+"log.local.retention.ms=1000")
+		c := newTiering(t, withStore+"log.local.retention.ms=1000")
 		c.restore(own, "")
 		id := c.topic("t").ID
 		c.apply(replaceConfig(image.RestoreResource(id), c.img.RestoreNotes(id), nil)...)
@@ -92,7 +92,7 @@ func TestATopicThatAnEarlierReleaseRestoredIsProtected(t *testing.T) {
 }
 
 func TestARestoredTopicKeepsItsDefaultsUntilTheyAreChanged(t *testing.T) {
-	c := newTiering(t, image.LevelBackups, withStore+"log.retention.hours=1")
+	c := newTiering(t, withStore+"log.retention.hours=1")
 	c.restore("", "max.message.bytes=8000000 retention.ms=-1")
 	expect := func(key, described, stored string) {
 		t.Helper()
@@ -115,7 +115,7 @@ func TestARestoredTopicKeepsItsDefaultsUntilTheyAreChanged(t *testing.T) {
 }
 
 func TestReplacingSettingsKeepsThoseOfTheBrokers(t *testing.T) {
-	c := newTiering(t, image.LevelBackups, "")
+	c := newTiering(t, "")
 	c.create("t", "mirror.source=a/t retention.ms=5 leader.replication.throttled.replicas=*")
 	c.alter("t", "", true)
 	c.alterCluster("backup.series=s metadata.rollback.detected=r log.retention.ms=5", false)
@@ -127,7 +127,7 @@ func TestReplacingSettingsKeepsThoseOfTheBrokers(t *testing.T) {
 }
 
 func TestSecretTopicsAreNotTieredByDefault(t *testing.T) {
-	c := newTiering(t, image.LevelBackups, tieredByDefault+"backup.secret.topics=cards connect.config.storage.topic=w")
+	c := newTiering(t, tieredByDefault+"backup.secret.topics=cards connect.config.storage.topic=w")
 	c.apply(noteSecretTopics(c.img, &protocol.Registration{Node: 7, SecretTopics: []string{"elsewhere"}})...)
 	for name, secret := range map[string]bool{
 		"cards": true, "cards.restored-1": true, "w": true, "elsewhere": true, "connect-configs": true,

@@ -17,7 +17,7 @@ import (
 func (b *ballot) electAutomatically(s Survey) {
 	heard := len(s.online(b.whole)) > 0
 	witnesses := where(without(b.whole, b.Unverified...), func(id protocol.NodeID) bool { return !b.live[id] })
-	if !b.electLongest(s) || heard || !b.lineage || mutation.Is(mutation.UncleanUnreported) {
+	if !b.electLongest(s) || heard || mutation.Is(mutation.UncleanUnreported) {
 		return
 	}
 	report := &image.UncleanElection{Offset: s.Logs[b.Leader].End, Time: b.wall.UnixMilli(), Witness: protocol.NoNode}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -56,7 +57,7 @@ func TestAutomaticUncleanElectionIsReportedUntilProofOrAcceptance(t *testing.T) 
 		t.Run(name, func(t *testing.T) {
 			e := electedUncleanly(t)
 			c.returns(e)
-			e.img, _ = image.Empty().Apply(e.img.MetadataOffset, Snapshot(e.img))
+			e.img, _ = image.Empty().Apply(e.img.MetadataOffset, slices.Collect(e.img.Records))
 			if e.partition().UncleanElection() == nil {
 				t.Fatal("the report ends before the replica has compared its log")
 			}

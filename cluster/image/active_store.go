@@ -11,7 +11,7 @@ type ActiveStoreSet struct{ Store protocol.ActiveStore }
 
 func (r *ActiveStoreSet) apply(f *fold) { f.img.activeStore = &r.Store }
 
-// ActiveStore returns the object store that tiered storage changes. It is zero below LevelActiveStore.
+// ActiveStore returns the object store that tiered storage changes.
 func (m *Image) ActiveStore() protocol.ActiveStore {
 	if m.activeStore == nil {
 		return protocol.ActiveStore{}
@@ -21,7 +21,7 @@ func (m *Image) ActiveStore() protocol.ActiveStore {
 
 // StoresInUse returns a node's stores, without the previous one if the cluster is new and has nothing in it.
 func (m *Image) StoresInUse(node protocol.StoreLocations) protocol.StoreLocations {
-	if m.Level() >= LevelActiveStore && m.remoteStore.ID == "" {
+	if m.remoteStore.ID == "" {
 		node.Previous = ""
 	}
 	return node

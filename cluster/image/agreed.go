@@ -3,7 +3,7 @@ package image
 import "github.com/troupe-broker/troupe/actors/protocol"
 
 // AgreedResource names the broker resource that holds the cluster's values of the static settings that must be the
-// same on all nodes, from LevelRecovery on. No request can name it.
+// same on all nodes. No request can name it.
 const AgreedResource = "agreed"
 
 // ProposedResource names the broker resource that holds those values of a node which differ from the cluster's.

@@ -7,7 +7,7 @@ import (
 )
 
 // Handover is a planned leader change that waits until the successor has the leader's whole log. The leader keeps its
-// role and its epoch meanwhile. It needs LevelHandover.
+// role and its epoch meanwhile.
 type Handover struct {
 	Successor protocol.NodeID
 	// Since is the partition epoch that named the successor.

@@ -14,7 +14,7 @@ import (
 // and must not be changed.
 type Image struct {
 	ClusterID string
-	// BootstrapLevel is the feature level at which the cluster was created; 0 if that was below LevelBalancing.
+	// BootstrapLevel is the feature level at which the cluster was created; 0 if that was below 3.
 	BootstrapLevel int16
 	// MetadataOffset is the raft index of the last entry folded in; -1 in Empty.
 	MetadataOffset int64
@@ -210,7 +210,7 @@ func (m *Image) GroupConfig(id string) []protocol.ConfigEntry {
 
 // Feature is the finalised level of a feature; 0 if it has none.
 func (m *Image) Feature(name string) int16 {
-	if name == ShareFeature && m.Level() >= LevelShares {
+	if name == ShareFeature {
 		return shareVersion
 	}
 	level, _ := treesOf(m).features.Get(name)

@@ -14,7 +14,7 @@ import (
 // termsMax bounds the lineage. A position before its oldest term is taken to be part of it.
 const termsMax = 1024
 
-// TermStarted is the first record of a controller, from LevelLineage on. A snapshot has one for each term.
+// TermStarted is the first record of a controller. A snapshot has one for each term.
 type TermStarted struct {
 	protocol.MetadataPosition // Changes is 0 in the log
 	RaftTerm                  uint64

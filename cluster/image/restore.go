@@ -9,9 +9,6 @@ import (
 // RestoresMax bounds the restores of topics that are remembered. The oldest that is done makes room.
 const RestoresMax = 32
 
-// LevelBranches brings branches, and restored heads that name their backup.
-const LevelBranches int16 = 5
-
 // RestoreSet begins a restore, or replaces its state.
 type RestoreSet struct{ Restore protocol.Restore }
 

@@ -108,7 +108,7 @@ type rare struct {
 }
 
 // Unverified lists the members of the ISR and ELR whose logs may have been rolled back while their broker was down. They
-// lead only after a comparison of logs. It is empty below LevelRecovery.
+// lead only after a comparison of logs.
 func (p *Partition) Unverified() []protocol.NodeID { return p.less().unverified }
 
 // UncleanEpoch is the leader epoch of the last unclean election, or 0. Followers may truncate committed records of
@@ -116,20 +116,19 @@ func (p *Partition) Unverified() []protocol.NodeID { return p.less().unverified 
 func (p *Partition) UncleanEpoch() protocol.LeaderEpoch { return p.less().uncleanEpoch }
 
 // PossibleLossEpoch is the last leader epoch whose leader may lack acknowledged records without an unclean election: it
-// was elected without hearing every replica, or the metadata may have been rolled back. It is 0 below LevelLineage.
+// was elected without hearing every replica, or the metadata may have been rolled back.
 func (p *Partition) PossibleLossEpoch() protocol.LeaderEpoch { return p.less().possibleLossEpoch }
 
 // RestartEpoch is the last leader epoch whose leader had restarted without proof of a clean shutdown, or that was
 // skipped to after a restart of the quorum. If all replicas were restored from snapshots then, a former replica may
-// have records that they lack. It is 0 below LevelLineage.
+// have records that they lack.
 func (p *Partition) RestartEpoch() protocol.LeaderEpoch { return p.less().restartEpoch }
 
 // MembersAtLoss lists the verified members of the ISR and ELR just before PossibleLossEpoch. Until then, no record was
-// committed without their confirmation. It is empty below LevelSeals.
+// committed without their confirmation.
 func (p *Partition) MembersAtLoss() []protocol.NodeID { return p.less().membersAtLoss }
 
-// Pinned reports whether a client has assigned the replicas explicitly, so that balancing leaves them alone. It is
-// false below LevelBalancing.
+// Pinned reports whether a client has assigned the replicas explicitly, so that balancing leaves them alone.
 func (p *Partition) Pinned() bool { return p.pinned }
 
 // Adding lists the replicas a reassignment adds; they are in Replicas too.

@@ -13,8 +13,8 @@ type UncleanElection struct {
 	Witness protocol.NodeID
 }
 
-// UncleanElection returns the election whose possible data loss is still reported, or nil. It is nil below
-// LevelLineage. The result must not be changed.
+// UncleanElection returns the election whose possible data loss is still reported, or nil.
+// The result must not be changed.
 func (p *Partition) UncleanElection() *UncleanElection { return p.less().uncleanElection }
 
 func (u *UncleanElection) equal(o *UncleanElection) bool {

@@ -57,9 +57,6 @@ type Config struct {
 	// bytesPerSnapshot. Every entriesPerSnapshot entries it happens anyway.
 	SnapshotBytes int64
 	Logger        *slog.Logger
-	// KeepFormer reports whether snapshot files must still name a sole voter by Former, so that the earlier release
-	// can elect itself after a rollback. It is called on the member's turn. Nil means false.
-	KeepFormer func() bool
 	// Reserve keeps disk space in Dir that is released when the disk is full.
 	Reserve bool
 }

@@ -41,18 +41,8 @@ func (m *Member) maybeSnapshot() {
 		return // applied before it is stored: next time
 	}
 	m.snapshoting, m.sinceBytes, m.triedAt = true, 0, m.applied
-	files, dir, stored := m.cfg.FS, m.cfg.Dir, m.onDisk(s)
-	m.fx.Offload(func() any { return &snapshotWritten{s, writeSnapshot(files, dir, stored)} })
-}
-
-// onDisk returns the snapshot as its file holds it: see Config.KeepFormer. Open translates the voter back.
-func (m *Member) onDisk(s *raftpb.Snapshot) *raftpb.Snapshot {
-	if m.cfg.KeepFormer == nil || !m.cfg.KeepFormer() || !slices.Equal(everybody(m.conf), []uint64{m.cfg.ID}) {
-		return s
-	}
-	return &raftpb.Snapshot{Data: s.Data, Metadata: &raftpb.SnapshotMetadata{
-		Index: s.Metadata.Index, Term: s.Metadata.Term, ConfState: &raftpb.ConfState{Voters: []uint64{m.cfg.Former}},
-	}}
+	files, dir := m.cfg.FS, m.cfg.Dir
+	m.fx.Offload(func() any { return &snapshotWritten{s, writeSnapshot(files, dir, s)} })
 }
 
 // snapshot is the state of now.

@@ -2,13 +2,12 @@ package cli
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
-func TestDataWithoutALevelWaitsForTheUpgrade(t *testing.T) {
+func TestDataWithoutALevelGetsEveryFeatureAtTheStart(t *testing.T) {
 	t.Parallel()
 	addr := testkit.Address(t)
 	dir, second := t.TempDir(), t.TempDir()
@@ -23,11 +22,6 @@ func TestDataWithoutALevelWaitsForTheUpgrade(t *testing.T) {
 		"cluster move-logs orders --broker 7 --to " + second,
 	}
 	for _, line := range lines {
-		if out, errs, code := execute(t, addr, line); code == 0 || !strings.Contains(out+errs, "cluster upgrade") {
-			t.Errorf("%s at level 1: exit %d: %s%s", line, code, out, errs)
-		}
-	}
-	for _, line := range append([]string{"cluster upgrade"}, lines...) {
 		if _, errs, code := execute(t, addr, line); code != 0 {
 			t.Errorf("%s: exit %d: %s", line, code, errs)
 		}

@@ -98,6 +98,8 @@ type Config struct {
 	// Conditions returns the conditions of services that run beside the node, such as a Connect worker. It is called on
 	// any goroutine, and may be nil.
 	Conditions func() []condition.Found
+
+	upgrading bool // see cluster.Config.Upgrading
 }
 
 // Node is one broker.
@@ -193,6 +195,7 @@ func Build(e env.Env, c Config) (*Node, error) {
 	}
 	n.self = peer.Identity{
 		Cluster: n.id.cluster, Node: n.id.node, Directory: n.metadata.meta.DirectoryID, Incarnation: newIncarnation(e.Rand), Reached: n.settings.Peer.Reached,
+		Features: []string{featureUpgrades},
 	}
 	n.system = actors.NewSystem(actors.Config{
 		Address: n.self.Address(), Env: e, Dispatcher: c.Dispatcher, Logger: n.log, OnFailure: n.actorFailed, OnDeadLetter: c.OnDeadLetter, Trace: c.OnDeliver,
@@ -405,8 +408,8 @@ func (n *Node) controllerConfig() cluster.Config {
 		Node: n.settings.NodeID, ClusterID: n.id.cluster, Directory: n.metadata.meta.DirectoryID, Rack: n.settings.Rack, Static: n.settings.Values().Static, FS: n.metadata.fs,
 		Files: storage.NewFiles(n.metadata.fs, metadataFilesMax), Host: n.host, Images: n.images, Ready: n.hasJoined,
 		Failed: n.controllerFailed, Former: n.metadata.formerMembers(), Empty: n.metadata.empty,
-		Reports: n.LoadReports,
-		Clean:   n.intact, Incarnation: n.self.Incarnation, Peer: n.self.Reached, Join: n.metadata.meta.Joined,
+		Reports: n.LoadReports, Upgrading: n.config.upgrading,
+		Clean: n.intact, Incarnation: n.self.Incarnation, Peer: n.self.Reached, Join: n.metadata.meta.Joined,
 		Audit: n.audit.sink, Build: n.config.Version, Level: image.SupportedLevel(n.settings.Bool("unstable.feature.versions.enable")),
 	}
 	if n.tiered.Storage != nil {

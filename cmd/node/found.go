@@ -49,6 +49,7 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 	f.newID = c.newClusterID(e.Rand)
 	f.voters, _ = config.ParseVoters(c.Settings.String("controller.quorum.voters")) // validated
 	f.self = peer.Identity{Node: c.Settings.NodeID, Directory: NewID(e.Rand), Incarnation: newIncarnation(e.Rand), Reached: p.Reached}
+	f.self.Features = []string{featureUpgrades}
 	if c.restores() {
 		f.self.Cluster = peer.RestoringID(c.Restore)
 	}

@@ -74,7 +74,6 @@ func newLinks(n *Node) (l *links, err error) {
 	}
 	if l.replication.Puller, err = n.system.Spawn(partition.NewPuller(partition.PullerConfig{
 		Node: l.node, Incarnation: n.self.Incarnation, Reach: l.Router, Table: n.table, Rate: func() int64 { return n.inForce().followerRate },
-		Pipelined:   func() bool { return n.images.Load().Level() >= image.LevelPipelining },
 		MemoryBytes: n.settings.Int("log.tail.memory.bytes"), SeveralDirs: len(n.settings.LogDirs) > 1,
 	})); err != nil {
 		return nil, err
@@ -302,6 +301,7 @@ func (k *keeper) changed(ctx *actors.Context, m *peer.Changed) {
 		ctx.Send(k.gossip, meet{m.Node})
 	}
 	news := &cluster.LinkChanged{Node: m.Node, Member: k.members[m.Node], Up: m.Up, Gone: m.End == peer.EndedGone}
+	news.Earlier = m.Up && isEarlierRelease(m.Peer.Features)
 	if !m.Up && m.End == peer.EndedDuplicate {
 		news.Taken = m.Why
 	}

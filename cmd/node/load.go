@@ -8,7 +8,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
 	"github.com/troupe-broker/troupe/cluster/placement"
 	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
@@ -140,7 +139,6 @@ func (n *Node) configureDisks(c *partition.HostConfig) {
 	c.DiskInterval = n.settings.Duration("auto.balance.interval.ms")
 	c.RelieveDisks = func() bool {
 		b := n.images.Broker()
-		return n.ready.Load() && n.images.Load().Level() >= image.LevelBalancing &&
-			(b.Bool("auto.balance.enable") || b.Int("auto.replica.repair.after.ms") >= 0)
+		return n.ready.Load() && (b.Bool("auto.balance.enable") || b.Int("auto.replica.repair.after.ms") >= 0)
 	}
 }

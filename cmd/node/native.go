@@ -180,9 +180,6 @@ func (r *routes) Coordinator(id string) (actors.PID, protocol.Code) {
 
 // Streams implements client.Routes.
 func (r *routes) Streams(id string) (actors.PID, protocol.Fault) {
-	if fault := r.images.Load().Lacks(image.LevelStreams, "streams groups"); fault.Failed() {
-		return actors.PID{}, fault
-	}
 	if pid, code := r.Coordinator(id); code == protocol.None {
 		return pid, protocol.Fault{}
 	}
@@ -204,25 +201,22 @@ func (r *routes) ProducerIDs() actors.PID { return r.server.ProducerIDs }
 // Controller implements client.Routes.
 func (r *routes) Controller() actors.PID { return (*Node)(r).controller() }
 
-// levelExtended is the feature level at which other nodes serve the requests of client.ExtendedRoutes.
-const levelExtended = 5
-
 var _ client.ExtendedRoutes = anywhere{}
 
 // OffsetFinder implements client.ExtendedRoutes.
 func (a anywhere) OffsetFinder(tp protocol.TopicPartition) (actors.PID, protocol.Fault) {
-	return a.atLeader(tp, a.reader, "offsets by time for native clients")
+	return a.atLeader(tp, a.reader)
 }
 
 // ShareLeader implements client.ExtendedRoutes.
 func (a anywhere) ShareLeader(tp protocol.TopicPartition) (actors.PID, protocol.Fault) {
-	return a.atLeader(tp, a.Shares(), "share groups for native clients")
+	return a.atLeader(tp, a.Shares())
 }
 
 // atLeader returns local if this node leads the partition, and otherwise the leader's router.
-func (a anywhere) atLeader(tp protocol.TopicPartition, local actors.PID, what string) (actors.PID, protocol.Fault) {
+func (a anywhere) atLeader(tp protocol.TopicPartition, local actors.PID) (actors.PID, protocol.Fault) {
 	if pid := a.elsewhere(tp); !pid.IsZero() {
-		return pid, a.images.Load().Lacks(levelExtended, what)
+		return pid, protocol.Fault{}
 	}
 	_, code := a.leader(tp)
 	return local, protocol.Fault{Code: code}
@@ -236,10 +230,7 @@ func (anywhere) TopicExplainer() (actors.PID, protocol.Fault) {
 // ShareCoordinator implements client.ExtendedRoutes.
 func (r *routes) ShareCoordinator(group string) (actors.PID, protocol.Fault) {
 	pid, code := r.Coordinator(group)
-	if code != protocol.None { // a node that has just started may not know the feature level yet
-		return pid, protocol.Fault{Code: code}
-	}
-	return pid, r.images.Load().Lacks(image.LevelShares, "share groups")
+	return pid, protocol.Fault{Code: code}
 }
 
 // Shares takes ShareFetch for the partitions that this node leads.

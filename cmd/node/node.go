@@ -68,6 +68,10 @@ func startOnce(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
 	if err := tryPorts(ctx, &c); err != nil {
 		return nil, err
 	}
+	c.upgrading, err = checkUpgrade(ctx, e, c.Settings)
+	if err != nil {
+		return nil, err
+	}
 	if c.Cluster.ID == "" {
 		if c.Cluster, err = awaitCluster(ctx, e, c); err != nil {
 			return nil, err

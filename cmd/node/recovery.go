@@ -6,14 +6,13 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
 // configureRecovery gives the partition host what it needs to compare and repair logs.
 func (n *Node) configureRecovery(c *partition.HostConfig) {
-	c.Incarnation, c.Level3 = n.self.Incarnation, n.images.RecoveryEnabled
+	c.Incarnation = n.self.Incarnation
 	c.ScrubRate, c.ScrubEvery = n.settings.Int("log.scrub.rate"), n.settings.Duration("log.scrub.interval.ms")
 	c.SetAsideBytes, c.Placement = n.settings.Int("log.set.aside.bytes"), n.placement
 	c.RecoveryTimeout = n.settings.Duration("leader.recovery.timeout.ms")
@@ -28,9 +27,7 @@ func (n *Node) configureRecovery(c *partition.HostConfig) {
 // placement describes the partition of a set-aside copy by the metadata in force.
 func (n *Node) placement(tp protocol.TopicPartition) partition.Placement {
 	img := n.images.Load()
-	out := partition.Placement{
-		MetadataOffset: img.MetadataOffset, Leader: protocol.NoNode, ElectionsRecorded: img.Term().ID != 0,
-	}
+	out := partition.Placement{MetadataOffset: img.MetadataOffset, Leader: protocol.NoNode}
 	t, p := img.Find(tp)
 	if t == nil {
 		// Before the first image nothing is known to be missing.
@@ -41,9 +38,7 @@ func (n *Node) placement(tp protocol.TopicPartition) partition.Placement {
 	if p == nil {
 		return out
 	}
-	if leader, ok := img.Node(img.Leader(p)); ok && leader.Level >= image.LevelRecovery {
-		out.Leader = leader.ID
-	}
+	out.Leader = img.Leader(p)
 	settings, err := config.InForce(n.images.Broker().Values(), t.Config)
 	out.LeaderEpoch, out.Compacted = p.LeaderEpoch, err == nil && settings.Compact
 	out.UncleanEpoch, out.PossibleLossEpoch = p.UncleanEpoch(), p.PossibleLossEpoch()

@@ -84,7 +84,7 @@ func (s *Survivor) Rebuild(found *cluster.Salvaged) error {
 	if err != nil {
 		return err
 	}
-	state, err := controller.AppendRecords(nil, controller.Snapshot(img))
+	state, err := controller.AppendRecords(nil, slices.Collect(img.Records))
 	if err != nil {
 		return err
 	}

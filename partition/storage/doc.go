@@ -57,8 +57,8 @@
 //	leader-epoch-checkpoint   text: version 0, the number of entries, "epoch startOffset" a line. The only file beside .log that
 //	                   cannot be rebuilt from the whole log once compaction has removed the first batch of an epoch.
 //
-//	truncation-checkpoint, cleaner-checkpoint-void  from feature level 4, after a failback: see order.go
-//	txnindex-checkpoint  text, from feature level 3: version 0, then "base entries CRC-32C" for each .txnindex. Open
+//	truncation-checkpoint, cleaner-checkpoint-void  after a failback: see order.go
+//	txnindex-checkpoint  text: version 0, then "base entries CRC-32C" for each .txnindex. Open
 //	                   has an index rebuilt that does not begin with those entries. The log opens without this file.
 //
 //	lowered-position   text: version 0, "count offset start segment bytes aborted reset", CRC-32C in hex. Ours; see TruncateTo.

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/removal"
 )
 
-// The files of a log that has had a protocol.Truncation. They need feature level 4.
+// The files of a log that has had a protocol.Truncation.
 const (
 	// orderName has one line: the version 0, the fields of orderState, and the CRC-32 of the text before it.
 	orderName   = "truncation-checkpoint"

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 )
 
-// shutdownName is a text file of feature level 3: version 0, an incarnation in hex, and a CRC-32C in hex, one a line.
+// shutdownName is a text file: version 0, an incarnation in hex, and a CRC-32C in hex, one a line.
 // It proves that a log directory is as that process left it in a clean shutdown. A snapshot of the disk has the proof
 // of an earlier incarnation; the CRC covers the checkpoints, against which each log is checked when it is opened.
 const shutdownName = "shutdown-checkpoint"

@@ -20,7 +20,7 @@ const (
 )
 
 // TxnIndexCheckpoint returns the blocking work of persisting the checksums of the transaction indexes, for any
-// goroutine; nil if the file is up to date. The file needs feature level 3.
+// goroutine; nil if the file is up to date.
 func (l *Log) TxnIndexCheckpoint() func() error {
 	var lines []byte
 	for _, s := range l.all() {

@@ -45,7 +45,7 @@ func (c *Client) PlanMaintenance(ctx context.Context, node int32, enable bool) (
 }
 
 // PlanMaintenanceOutsideISR is PlanMaintenance for a slow node. The node also leaves every ISR that keeps two replicas
-// and min.insync.replicas, so that producers do not wait for it. It needs feature level 5.
+// and min.insync.replicas, so that producers do not wait for it.
 func (c *Client) PlanMaintenanceOutsideISR(ctx context.Context, node int32) (Maintenance, error) {
 	return c.planMaintenance(ctx, node, true, true)
 }

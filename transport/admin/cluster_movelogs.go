@@ -3,13 +3,11 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -70,12 +68,6 @@ func (c *Client) MoveLogs(ctx context.Context, broker int32, all LogMoves) error
 	answers, err := c.Admin.AlterBrokerReplicaLogDirs(asking, broker, kadm.AlterReplicaLogDirsReq{all[0].To: set})
 	if err != nil {
 		return err
-	}
-	if err := answers[all[0].Topic][all[0].Partition].Err; errors.Is(err, kerr.UnsupportedVersion) {
-		return &problem.Error{
-			What: "the cluster's feature level does not allow moves between log directories",
-			Next: "troupe cluster upgrade", Kind: problem.Failed,
-		}
 	}
 	there, err := awaitLogMoves(ctx, c, broker, set, all[0].To)
 	if err != nil {

@@ -97,7 +97,6 @@ var tieringAdvice = map[status.TieringProblemKind]string{
 		"if it is lost, continue with what is left and what the backup has: troupe cluster tiering claim",
 	"corrupt":      repairsItself + "restore the object or an earlier version of it",
 	"missing":      repairsItself + "restore the object or an earlier version of it; check the store's lifecycle rules",
-	"unchecked":    "run 'troupe cluster upgrade', after which the cluster changes only one store",
 	"move_blocked": "change what the reason names; the cluster keeps its present store meanwhile",
 	"lost": repairsItself + "seek consumers past the gap, or accept the loss by deleting all records up to its end, " +
 		"also the intact earlier ones: troupe topic trim TOPIC -p PARTITION --to OFFSET",

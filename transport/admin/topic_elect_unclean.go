@@ -78,7 +78,7 @@ func (all Elections) tieredTopics(ctx context.Context, c *Client) map[string]boo
 	return tiered
 }
 
-// electsByLog reports whether the controller compares logs. Apache Kafka and earlier feature levels do not.
+// electsByLog reports whether the controller compares logs. Apache Kafka does not.
 func electsByLog(ctx context.Context, c *Client) bool {
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
@@ -87,7 +87,7 @@ func electsByLog(ctx context.Context, c *Client) bool {
 	resp, err := req.RequestWith(ctx, c)
 	return err == nil && slices.ContainsFunc(resp.FinalizedFeatures,
 		func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
-			return f.Name == image.LevelFeature && f.MaxVersionLevel >= image.LevelRecovery
+			return f.Name == image.LevelFeature
 		})
 }
 

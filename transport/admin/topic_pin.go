@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
-// ErrNoPins is returned by PlanPins for Apache Kafka, and for troupe below feature level 3.
+// ErrNoPins is returned by PlanPins for Apache Kafka.
 var ErrNoPins error = &problem.Error{
-	What: "pinned partitions need troupe's feature level 3", Next: "troupe cluster upgrade",
+	What: "this cluster cannot pin partitions", Why: "it is not troupe", Next: "check --bootstrap-server",
 	Kind: problem.Invalid,
 }
 

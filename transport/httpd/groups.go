@@ -86,8 +86,6 @@ func (c collector) lags(out chan<- prometheus.Metric) {
 		}
 		show(lag, float64(l.Records))
 		show(at, float64(l.Committed))
-		if l.Age >= 0 {
-			show(age, l.Age.Seconds())
-		}
+		show(age, l.Age.Seconds())
 	}
 }

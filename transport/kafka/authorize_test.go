@@ -498,7 +498,7 @@ func TestRequestsAboutTokensAreInTheAuditTrail(t *testing.T) {
 	w := newWorld(t)
 	w.user("alice", "secret")
 	w.server.Tokens = &sasl.Tokens{Secret: protocol.Secret("of all nodes"), Now: w.clock.Now}
-	w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelTokens},
+	w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelOldest},
 		&image.TokenSet{DelegationToken: protocol.DelegationToken{ID: "hers", Owner: "User:alice", Max: w.clock.Now().Add(time.Hour).UnixMilli()}})
 	nobody, alice := w.connect(), w.guarded(scramAuthentication())
 	alice.login(2, "SCRAM-SHA-256", "alice", "secret")

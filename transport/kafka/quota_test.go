@@ -40,7 +40,6 @@ func (c *client) setQuota(entity, key string, value float64) {
 }
 
 func (w *world) finaliseQuotas() {
-	w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelACLs})
 }
 
 // Source: ClientQuotasRequestTest.testDescribeClientQuotasMatch*.

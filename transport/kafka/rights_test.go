@@ -97,7 +97,6 @@ func TestEveryRequestWantsKafkasRights(t *testing.T) {
 	for key := range int16(100) {
 		w := newWorld(t)
 		w.topic("secret", 1)
-		w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelShares})
 		w.settings.Rights, w.ctl.mute = &acl.Policy{}, true
 		var lacking []audit.Entry
 		w.server.Audit = func(e audit.Entry) {

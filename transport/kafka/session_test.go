@@ -284,7 +284,7 @@ func TestApiVersionsChecksTheSoftware(t *testing.T) {
 		if resp.ErrorCode != want {
 			t.Errorf("%q: error %d, want %d", name, resp.ErrorCode, want)
 		}
-		if want == 0 && (len(resp.ApiKeys) != 69 || len(resp.SupportedFeatures)+len(resp.FinalizedFeatures) > 0) {
+		if want == 0 && (len(resp.ApiKeys) != 69 || len(resp.FinalizedFeatures) != 1) { // share.version has no record
 			t.Errorf("%+v", resp)
 		}
 	}

@@ -45,7 +45,6 @@ func TestNoShareSessionOutlivesItsConnection(t *testing.T) {
 		"ended and opened in one breath": {open, end, open},
 	} {
 		w := newWorld(t)
-		w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelShares})
 		sessions := shareSessions{}
 		w.server.Coordinators = &directory{pid: w.spawn("shares", sessions)}
 		c := w.connect()

@@ -46,7 +46,6 @@ func TestADescriptionIsForWhoAsksAndMaySeeItsTopics(t *testing.T) {
 // Source: KafkaApis.handleStreamsGroupHeartbeat.
 func TestNoApplicationHasAnInternalTopic(t *testing.T) {
 	w := newWorld(t)
-	w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelStreams})
 	for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state"} {
 		req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 		req.Group, req.MemberID, req.RebalanceTimeoutMillis = "g", "m", 1000

@@ -499,9 +499,10 @@ func TestFinalisedFeaturesAreAnnounced(t *testing.T) {
 		for _, f := range resp.FinalizedFeatures {
 			got += fmt.Sprint(", ", f.Name, " ", f.MinVersionLevel, "-", f.MaxVersionLevel)
 		}
+		const finalised = ", metadata.version 25-25, share.version 2-2, transaction.version 2-2"
 		want := []string{"false", "false", "false",
-			"true metadata.version 25-25 transaction.version 1-2, metadata.version 25-25, transaction.version 2-2",
-			"true metadata.version 25-25 transaction.version 0-2, metadata.version 25-25, transaction.version 2-2",
+			"true metadata.version 25-25 share.version 2-2 transaction.version 1-2" + finalised,
+			"true metadata.version 25-25 share.version 2-2 transaction.version 0-2" + finalised,
 		}[version]
 		if got != want {
 			t.Errorf("v%d: %s", version, got)

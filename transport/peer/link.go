@@ -47,6 +47,8 @@ type Sought struct {
 	Node    protocol.NodeID // NoNode: none is found
 	End     End             // why not
 	Why     string          // the same, for people
+	// Features are those of the node that is found.
+	Features []string
 }
 
 // link is the actor of one lane to one node: it dials, and carries this node's messages there and the answers back.
@@ -390,7 +392,7 @@ func (l *link) greet(ctx *actors.Context, f frame) {
 	}
 	if done && l.node == protocol.NoNode {
 		ctx.Send(l.hub, located{connect{node: l.greeting.peer.Node, address: l.foundAt()}})
-		l.sought(ctx, Sought{Address: l.address, Node: l.greeting.peer.Node})
+		l.sought(ctx, Sought{Address: l.address, Node: l.greeting.peer.Node, Features: l.greeting.peer.Features})
 		l.parting = errStopping
 		return
 	}

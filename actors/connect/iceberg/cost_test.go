@@ -1,32 +1,19 @@
 package iceberg
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/partitioning"
 )
 
-// atLevel is a world in a troupe cluster.
-type atLevel struct {
-	*world
-	level int16
-}
-
-func (a *atLevel) FeatureLevel(context.Context) (int16, error) { return a.level, nil }
-
-func TestSummariesHaveNoOffsetsFromLevel5(t *testing.T) {
+func TestSummariesHaveNoOffsetsAndEarlierOnesAreRead(t *testing.T) {
 	w := newWorld(t, 48, "iceberg.value.format=string")
-	cluster := &atLevel{w, 4}
 	d, err := w.start()
 	w.check(err)
-	d.writers[topic].task = connect.SinkTask{Config: d.task.Config, Topics: cluster, Log: slog.New(slog.DiscardHandler)}
 	var want []string
 	commit := func() *format.Snapshot {
 		for p := range int32(48) {
@@ -37,10 +24,7 @@ func TestSummariesHaveNoOffsetsFromLevel5(t *testing.T) {
 		return w.table().Current()
 	}
 	first := commit()
-	if !json.Valid([]byte(first.Summary[rules.CheckpointKey])) {
-		t.Errorf("at level 4, earlier releases cannot read the summary %v", first.Summary)
-	}
-	cluster.level = 5
+	inline := w.table().Properties[rules.CheckpointKey] // what 0.4.0 wrote into the summary
 	second := commit()
 	if encoded, _ := json.Marshal(second); len(encoded) > 900 {
 		t.Errorf("a snapshot takes %d bytes: %s", len(encoded), encoded)
@@ -52,6 +36,9 @@ func TestSummariesHaveNoOffsetsFromLevel5(t *testing.T) {
 	for rows, s := range map[int64]*format.Snapshot{48: first, 96: second} {
 		w.foreign(func(m *format.Metadata) format.Change {
 			m.SnapshotID, m.Refs[format.MainBranch] = s.ID, m.MainRef(s.ID)
+			if s == first {
+				m.Current().Summary[rules.CheckpointKey] = inline
+			}
 			return format.Change{}
 		})
 		if next := w.table().Checkpoint.Offsets[47].Next; next != rows/48 {

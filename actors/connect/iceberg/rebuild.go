@@ -24,8 +24,6 @@ import (
 const (
 	rebuildSetting = "iceberg.rebuild.id"
 	lossSetting    = "iceberg.rebuild.accept.loss"
-	// rebuildLevel is the feature level from which every writer is fenced by a rebuild.
-	rebuildLevel = 5
 	// goalAgeMin is how far behind the topic a draft may be published, in milliseconds, unless two commits take longer.
 	goalAgeMin = 10_000
 )
@@ -47,9 +45,6 @@ func (w *writer) beginRebuild(ctx context.Context) error {
 	id := w.task.Config.Int(rebuildSetting)
 	if id == 0 || w.table != nil || w.rebuild != nil {
 		return nil
-	}
-	if err := w.checkRebuildLevel(ctx); err != nil {
-		return err
 	}
 	v, err := w.lake.catalog.Load(ctx, w.name)
 	switch {
@@ -87,21 +82,6 @@ func (w *writer) beginRebuild(ctx context.Context) error {
 	}
 	w.task.Log.Info("rebuilding the Iceberg table", "table", w.name.String(), "id", id)
 	return r.save(ctx, r.state)
-}
-
-func (w *writer) checkRebuildLevel(ctx context.Context) error {
-	cluster, ok := w.task.Topics.(levelReader)
-	if !ok {
-		return nil
-	}
-	level, err := cluster.FeatureLevel(ctx)
-	if err == nil && level > 0 && level < rebuildLevel {
-		return &StopError{fmt.Sprintf("a rebuild needs feature level %d, and the cluster has %d", rebuildLevel, level),
-			"finish the upgrade, or remove " + rebuildSetting}
-	} else if err != nil {
-		return connect.Retriable(err)
-	}
-	return nil
 }
 
 // checkReplaceable refuses a table that is not of this topic, or of an earlier one of its name in this cluster.

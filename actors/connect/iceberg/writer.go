@@ -194,7 +194,7 @@ func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table
 	c := table.Config{
 		Catalog: w.catalog(), Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
 		Target: w.targetSize(), Maintenance: w.lake.memory.maintenance,
-		ShortSummaries: w.hasShortSummaries, Now: w.lake.now,
+		Now: w.lake.now,
 	}
 	if name == w.name { // a new one would lack what the topic has deleted, and the cause may be an unmounted volume
 		c.Vanished = connect.Retriable(fmt.Errorf("the table %s has disappeared: put it back, or turn iceberg.enable "+

@@ -35,22 +35,6 @@ func (t topicReader) ID(ctx context.Context, topic string) (string, error) {
 	return protocol.TopicID(m.TopicID).String(), err
 }
 
-// FeatureLevel returns that of a troupe cluster, and 0 for Apache Kafka.
-func (t topicReader) FeatureLevel(ctx context.Context) (int16, error) {
-	request := kmsg.NewPtrApiVersionsRequest()
-	request.ClientSoftwareName, request.ClientSoftwareVersion = "troupe-connect", "1"
-	response, err := request.RequestWith(ctx, t.w.client)
-	if err != nil {
-		return 0, err
-	}
-	for _, f := range response.FinalizedFeatures {
-		if f.Name == "troupe.version" {
-			return f.MaxVersionLevel, nil
-		}
-	}
-	return 0, kerr.ErrorForCode(response.ErrorCode)
-}
-
 func (t topicReader) Settings(ctx context.Context, topic string) (connect.Config, error) {
 	all, err := kadm.NewClient(t.w.client).DescribeTopicConfigs(ctx, topic)
 	settings := connect.Config{}

@@ -44,7 +44,7 @@
 //     the Builder or Config.Poison skips it. Nothing remains of what the task did since its last commit. Its partitions
 //     wait and the other tasks continue: see Config.RetryAfter. Skipped and late records are logged (streams.SkipLog).
 //   - A record that the broker rejects fails its task, even with a production error handler.
-//   - Missing topics, joined topics with different partition counts, and feature level 2 are waited for, with a
+//   - Missing topics and joined topics with different partition counts are waited for, with a
 //     warning. Other errors of streams.Topology.Layout end the instance, and so does streams.FromPattern.
 //   - A store whose changelog is missing or empty although its input was consumed ends the instance, unless it has
 //     StoreConfig.AllowEmpty. The missing changelog is not created, so the next start refuses too.

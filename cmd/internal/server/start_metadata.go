@@ -16,6 +16,10 @@ import (
 func metadataFailure(err error, settings *config.Broker) error {
 	p := &problem.Error{Why: err.Error(), Cause: err}
 	switch {
+	case errors.Is(err, cluster.ErrOldLevel):
+		p.What = "this cluster cannot be upgraded one node at a time yet"
+		p.Next = "start this node with its previous release, and run 'troupe cluster upgrade' once all nodes run " +
+			"0.5.0; or stop all nodes, and then start them all with this release"
 	case errors.Is(err, node.ErrRejoin):
 		p.What, p.Next = "this node's metadata log is stale or corrupt", "start the node again; it keeps its partitions"
 	case errors.Is(err, node.ErrNoMetadata):

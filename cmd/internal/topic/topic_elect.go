@@ -27,7 +27,7 @@ func topicElect(a *shell.App) *cobra.Command {
 		Long: "Move leadership back to the preferred (first) replica of each partition, of these topics or of all.\n" +
 			"No data is copied or lost. Brokers also do this automatically (auto.leader.rebalance.enable).\n\n" +
 			"With --unclean, a leaderless partition gets the live replica with the highest last leader epoch,\n" +
-			"then the highest log end offset (below feature level 3: any live replica). That can cause data loss:\n" +
+			"then the highest log end offset. That can cause data loss:\n" +
 			"records that it lacks are lost. --dry-run lists each candidate and what it would lose.",
 		Example: "  troupe topic elect --dry-run\n  troupe topic elect orders --unclean", ValidArgsFunction: a.CompleteTopics,
 	}

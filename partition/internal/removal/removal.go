@@ -64,14 +64,10 @@ func Decide(e Evidence) Verdict {
 // Replica is a log, or its part from a corrupt batch on, that a broker no longer serves.
 type Replica struct {
 	TopicDeleted bool
-	// InSync says that a finished reassignment has taken the replica out of the ISR, so the new ISR has its records.
-	InSync bool
-	// Comparable says that the feature level allows a comparison with the leader.
-	Comparable bool
 }
 
 func (r Replica) verdict() Verdict {
-	if r.TopicDeleted || r.InSync && !r.Comparable {
+	if r.TopicDeleted {
 		return Delete
 	}
 	return Compare

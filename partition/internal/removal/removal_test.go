@@ -22,7 +22,6 @@ func TestTruncation(t *testing.T) {
 		"less is fetched again":               {Truncation{Refetched: 19}, Refuse},
 		"another history is fetched":          {Truncation{Refetched: 30, UncleanEpoch: 4}, Report},
 		"it may be another history":           {Truncation{Refetched: 30, PossibleLossEpoch: 4}, Compare},
-		"loss accepted below level 3":         {Truncation{To: 19, LossAccepted: true}, Report},
 
 		"offsets reused after an election without this log": {
 			Truncation{To: 20, MatchedEpoch: -1, PossibleLossEpoch: 4, LeaderHighWatermark: 21}, Report,
@@ -59,11 +58,8 @@ func TestDeletionNeedsProof(t *testing.T) {
 		evidence Evidence
 		want     Verdict
 	}{
-		"a deleted topic":                {Replica{TopicDeleted: true}, Delete},
-		"a former replica":               {Replica{Comparable: true}, Compare},
-		"a moved replica":                {Replica{InSync: true, Comparable: true}, Compare},
-		"a moved replica below level 3":  {Replica{InSync: true}, Delete},
-		"a former replica below level 3": {Replica{}, Compare},
+		"a deleted topic":  {Replica{TopicDeleted: true}, Delete},
+		"a former replica": {Replica{}, Compare},
 
 		"a log below a tiered leader's files":    {Bypassed{End: 9, AgreedEpoch: 3, SuspectEpoch: 3}, Delete},
 		"the same after an unclean election":     {Bypassed{End: 9, AgreedEpoch: 3, SuspectEpoch: 4}, Compare},

@@ -28,8 +28,6 @@ type Truncation struct {
 	PossibleLossEpoch protocol.LeaderEpoch
 	// LeaderHighWatermark is from the response.
 	LeaderHighWatermark int64
-	// LossAccepted says that the topic allows data loss and the feature level has no way to report a conflict.
-	LossAccepted bool
 	// Unacknowledged says that this replica wrote the tail as the leader, and that its seal covers all of it.
 	Unacknowledged bool
 	// MemberAtLoss says that every commit before PossibleLossEpoch needed the confirmation of this replica.
@@ -63,7 +61,7 @@ func (t Truncation) verdict() Verdict {
 		return Compare
 	case from >= t.End:
 		return Delete
-	case from < t.HighWatermark && !unclean && !t.LossAccepted:
+	case from < t.HighWatermark && !unclean:
 		return Refuse
 	case from < t.HighWatermark:
 		return Report

@@ -28,8 +28,6 @@ type PullerConfig struct {
 	Table *view.Table
 	// Rate is follower.replication.throttled.rate as of now; nil: there is none.
 	Rate func() int64
-	// Pipelined reports whether the feature level allows a protocol.PullCredit; nil: it does not.
-	Pipelined func() bool
 	// MemoryBytes is shared by the leader nodes, for fetched records that wait for the disk. 0 means no common bound.
 	MemoryBytes int64
 	// SeveralDirs says that the node has several log directories, of which one may hang alone.
@@ -331,10 +329,7 @@ func (p *puller) pull(ctx *actors.Context, s *stream, throttled bool) (sent bool
 	now, grant := ctx.Mono(), s.window.Grant()
 	m := &protocol.PullRecords{
 		Node: p.Node, Incarnation: p.Incarnation, Full: s.full, Partitions: s.news, Progress: s.unsure,
-		MaxBytes: p.behindBytes(grant), Deadline: now + grant.Wait, Throttled: throttled,
-	}
-	if p.Pipelined != nil && p.Pipelined() {
-		m.Credit = grant.Credit
+		MaxBytes: p.behindBytes(grant), Deadline: now + grant.Wait, Throttled: throttled, Credit: grant.Credit,
 	}
 	s.news = nil
 	if s.full {

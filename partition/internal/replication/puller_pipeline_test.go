@@ -28,7 +28,6 @@ type pipeline struct {
 func newPipeline(t *testing.T, c PullerConfig) *pipeline {
 	c.Node = 1
 	c.Reach = func(protocol.NodeID, string) actors.PID { return actors.NewPID("2", "feeder") }
-	c.Pipelined = func() bool { return true }
 	p := &pipeline{t: t, h: actortest.New(t, NewPuller(c).New()), replica: actors.NewPID("1", "replica")}
 	p.follow(2, 3, 0)
 	for range 20 {

@@ -28,7 +28,7 @@ func (m *Migration) Plan(ctx context.Context) (*Report, error) {
 	if ok, err := link.Supported(ctx, m.config.Target.Client); err != nil {
 		return nil, err
 	} else if !ok {
-		return nil, problem.Usage("check --from and --to; troupe cluster upgrade raises the feature level",
+		return nil, problem.Usage("check --from and --to",
 			"cannot migrate to cluster %s: %v", m.clusters.Target, link.ErrUnsupported)
 	}
 	items, err := m.link.Compare(ctx, link.Scope{})

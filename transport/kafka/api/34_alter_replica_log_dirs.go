@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
 )
 
@@ -15,7 +14,6 @@ import (
 //   - A replica that is not here, or not yet, is REPLICA_NOT_AVAILABLE, and Kafka's tool asks again. Kafka remembers the directory meanwhile; here the replica
 //     moves once it is there.
 //   - A move ends with its broker's process, where Kafka goes on with it.
-//   - UNSUPPORTED_VERSION at feature level 1, whose release cannot recover a move that a crash interrupted.
 //
 // Version history:
 //   - v2: flexible
@@ -40,10 +38,6 @@ func handleAlterReplicaLogDirs(c *Call) {
 	}
 	if denied := c.deniedCluster(protocol.ACLAlter); denied.Failed() {
 		c.reply(c.alteredLogDirs(req, func(int) protocol.Code { return denied.Code }))
-		return
-	}
-	if lacks := img.Lacks(image.LevelReplication, "moves between log directories"); lacks.Failed() {
-		c.reply(c.alteredLogDirs(req, func(int) protocol.Code { return lacks.Code }))
 		return
 	}
 	c.Conn.Host.Ask(c.Conn.Partitions, m, alterWait, func(reply any, _ error) {

@@ -27,7 +27,7 @@ func handleListPartitionReassignments(c *Call) {
 		return
 	}
 	img := c.Conn.Images.Load()
-	if _, ok := PinTagOf(&req.UnknownTags); ok && img.Level() >= image.LevelBalancing {
+	if _, ok := PinTagOf(&req.UnknownTags); ok {
 		c.listPinned(img, out)
 		c.reply(out)
 		return

@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"
 )
@@ -21,7 +20,7 @@ import (
 //   - Each user by itself: one that is named twice is DUPLICATE_RESOURCE, a mechanism nobody knows UNSUPPORTED_SASL_MECHANISM, too few or
 //     too many iterations UNACCEPTABLE_CREDENTIAL, a credential to delete that is not there RESOURCE_NOT_FOUND. One row a user.
 //   - Answered when the credential counts: who is told so can log in.
-//   - record.CredentialTag adds a credential by its stored keys, from feature level 4.
+//   - record.CredentialTag adds a credential by its stored keys.
 //
 // Source: ControllerApis.handleAlterUserScramCredentials, ScramControlManager.
 
@@ -75,7 +74,7 @@ func (c *Call) addImportedCredential(
 	req *kmsg.AlterUserSCRAMCredentialsRequest, cmd *protocol.AlterScramCredentials,
 ) bool {
 	s, err := tagged.Field[record.StoredCredential](record.CredentialTag).Get(&req.UnknownTags)
-	if s == nil || c.Conn.Images.Load().Level() < image.LevelMigration {
+	if s == nil {
 		return err == nil
 	}
 	change := protocol.ScramChange{User: s.User, Iterations: s.Iterations, Salt: s.Salt}

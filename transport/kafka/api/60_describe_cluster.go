@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
@@ -69,7 +68,7 @@ func handleDescribeCluster(c *Call) {
 			continue
 		}
 		row := kmsg.DescribeClusterResponseBroker{NodeID: int32(n.ID), Host: a.Host, Port: a.Port, Rack: textOrNull(n.Rack), IsFenced: n.Fenced}
-		row.UnknownTags.Set(releaseTag, append(binary.BigEndian.AppendUint16(nil, uint16(max(n.Level, image.LevelFirst))), n.Build...))
+		row.UnknownTags.Set(releaseTag, append(binary.BigEndian.AppendUint16(nil, uint16(n.Level)), n.Build...))
 		out.Brokers = append(out.Brokers, row)
 	}
 	c.tellIncidents(req, out)

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 )
 
 // ShareGroupHeartbeat: v1. The one request by which a member of a share group joins, lives, changes and leaves (KIP-932).
@@ -14,7 +13,6 @@ import (
 // Behaviour:
 //   - What the request itself shows to be wrong is refused here; everything else is for the coordinator.
 //   - Who may not describe a topic that it names is refused.
-//   - Below level 2 of the cluster there are no share groups: nodes of the release before would not know them.
 //
 // Version history:
 //   - v0: early access of Kafka 4.0, not served any more
@@ -30,7 +28,7 @@ func handleShareGroupHeartbeat(c *Call) {
 		Member: c.member(req.GroupID, req.MemberID, nil), MemberEpoch: req.MemberEpoch, Rack: text(req.RackID),
 		Topics: req.SubscribedTopicNames, TopicsSet: req.SubscribedTopicNames != nil,
 	}
-	fault := c.Conn.Images.Load().Lacks(image.LevelShares, "share groups")
+	var fault protocol.Fault
 	if reason := wrongShareHeartbeat(req); reason != "" {
 		fault = protocol.Fault{Code: protocol.InvalidRequest, Reason: reason}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
-	"github.com/troupe-broker/troupe/cluster/image"
 )
 
 // StreamsGroupHeartbeat: v0-1. The one request by which a thread of a Kafka Streams application joins, lives, changes and leaves (KIP-1071).
@@ -19,7 +18,6 @@ import (
 //   - Who may not describe a topic of the topology is refused.
 //   - Internal topics that are missing are created with the rights of the client, before it is answered. If it may not create all, none is created, and the answer says so.
 //     Those that controller_mutation_rate has no room for come with a later heartbeat. The connection does not pause for that: the member would lose its session.
-//   - Below level 2 of the cluster there are no streams groups: nodes of the release before would not know them.
 //
 // Version history:
 //   - v1: the lag that a copy may have has 64 bits; the answer may ask for a description of the topology (KIP-1331)
@@ -33,7 +31,7 @@ func handleStreamsGroupHeartbeat(c *Call) {
 	}
 	cmd := streamsHeartbeatOf(req)
 	cmd.Member = c.member(req.Group, req.MemberID, req.InstanceID)
-	fault := c.Conn.Images.Load().Lacks(image.LevelStreams, "streams groups")
+	var fault protocol.Fault
 	if code := c.checkCoordinator(protocol.ACLRead, protocol.ACLGroup, req.Group); code != protocol.None {
 		fault = protocol.Fault{Code: code}
 	} else if reason := wrongStreamsHeartbeat(req); reason != "" {

@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 )
 
 // AlterShareGroupOffsets: v0. Moves where a share group without members begins, and forgets how often records behind that were delivered. A group that does not exist is
@@ -59,9 +58,6 @@ func handleAlterShareGroupOffsets(c *Call) {
 func (c *Call) alterShares(cmd *protocol.AlterShares, right protocol.ACLOperation, done func(*protocol.SharesAltered)) {
 	c.of, c.name = protocol.ACLGroup, cmd.GroupID
 	fault := protocol.Fault{Code: c.checkCoordinator(right, protocol.ACLGroup, cmd.GroupID)}
-	if !fault.Failed() {
-		fault = c.Conn.Images.Load().Lacks(image.LevelShares, "share groups")
-	}
 	if blank(cmd.GroupID) {
 		fault = protocol.Fault{Code: protocol.InvalidGroupID}
 	}

@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 )
 
 // StreamsGroupTopologyDescriptionUpdate: v0. A member of a streams group says which steps its topology has, when the answer to a heartbeat asked for that (KIP-1331).
@@ -28,13 +27,10 @@ func handleStreamsGroupTopologyDescriptionUpdate(c *Call) {
 		out.ErrorCode, out.ErrorMessage = c.failed(f.Code), textOrNull(f.Reason)
 		c.reply(out)
 	}
-	lacks := c.Conn.Images.Load().Lacks(image.LevelStreams, "streams groups")
 	denied := c.checkCoordinator(protocol.ACLRead, protocol.ACLGroup, req.Group)
 	switch {
 	case denied != protocol.None:
 		reply(protocol.Fault{Code: denied})
-	case lacks.Failed():
-		reply(lacks)
 	case blank(req.MemberID) || blank(req.Group):
 		reply(protocol.Fault{Code: protocol.InvalidRequest, Reason: "GroupId and MemberId can't be empty."})
 	default:

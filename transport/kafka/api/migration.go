@@ -29,11 +29,11 @@ func finishedRanges(s *protocol.ShareState) (out []record.OffsetRange) {
 	return out
 }
 
-// replyWithMigration serves record.MigrationTag. It reports false without one, and below its feature level.
+// replyWithMigration serves record.MigrationTag. It reports false without one.
 func (c *Call) replyWithMigration(req *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) bool {
 	img := c.Conn.Images.Load()
 	q, err := migrationRequest.Get(&req.UnknownTags)
-	if q == nil && err == nil || img.Level() < image.LevelMigration {
+	if q == nil && err == nil {
 		return false
 	}
 	result := record.MigrationResponse{ProducerIDFloor: int64(img.ProducerIDFloor)}

@@ -28,9 +28,6 @@ func (s *Store) locate() (location, protocol.Fault) {
 }
 
 func locate(img *image.Image, broker *config.Broker, self protocol.NodeID) (location, protocol.Fault) {
-	if f := img.Lacks(image.LevelRecovery, "the schema registry"); f.Failed() && len(img.Nodes()) > 1 {
-		return location{}, f
-	}
 	t, ok := img.Topic(protocol.SchemasTopic)
 	if !ok {
 		return location{leader: self}, protocol.Fault{}
@@ -104,10 +101,8 @@ func (s *Store) setReadOnly() bool {
 // claim returns the controller command that creates the topic or marks it as this registry's, or nil if none is due.
 func (s *Store) claim() actors.Command {
 	img := s.config.Images.Load()
-	settings := []protocol.ConfigEntry{{Key: "cleanup.policy", Value: "compact"}}
-	marks := img.Level() >= image.LevelRecovery
-	if marks {
-		settings = append(settings, protocol.ConfigEntry{Key: protocol.SchemasMarker, Value: "true"})
+	settings := []protocol.ConfigEntry{
+		{Key: "cleanup.policy", Value: "compact"}, {Key: protocol.SchemasMarker, Value: "true"},
 	}
 	t, exists := img.Topic(protocol.SchemasTopic)
 	if !exists {
@@ -123,7 +118,7 @@ func (s *Store) claim() actors.Command {
 			}...),
 		}}}
 	}
-	if !marks || config.HasSchemasMarker(t.Config) {
+	if config.HasSchemasMarker(t.Config) {
 		return nil
 	}
 	resource := protocol.AlterResource{Type: protocol.ResourceTopic, Name: t.Name}

@@ -9,15 +9,13 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-func TestAnUnusableClusterOrTopicIsRefusedWithTheFix(t *testing.T) {
+func TestAnUnusableTopicIsRefusedWithTheFix(t *testing.T) {
 	img, id, replicas := image.Empty(), protocol.TopicID{1}, []protocol.NodeID{1}
 	for i, step := range []struct {
 		record image.Record
 		fix    string
 	}{
 		{&image.BrokerRegistered{Node: 1}, ""},
-		{&image.BrokerRegistered{Node: 2}, "troupe cluster upgrade"},
-		{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelRecovery}, ""},
 		{&image.TopicCreated{Name: protocol.SchemasTopic, ID: id}, "exactly one"},
 		{&image.PartitionAdded{Topic: id, Leader: 1, Replicas: replicas}, "--set cleanup.policy=compact"},
 		{&image.PartitionAdded{Topic: id, Partition: 1, Leader: 1, Replicas: replicas}, "troupe topic delete"},

@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
@@ -84,12 +83,10 @@ func (j *job) importHeads(targets []target, done func(error)) {
 			done(nil)
 			return
 		}
-		if j.Images.Load().Level() >= image.LevelBranches {
-			for i := range logs {
-				r := &logs[i].Head.Restored
-				r.URL, r.Series = j.URL, j.Series
-				r.Branch, r.NoCopy = j.Branch, j.NoCopy
-			}
+		for i := range logs {
+			r := &logs[i].Head.Restored
+			r.URL, r.Series = j.URL, j.Series
+			r.Branch, r.NoCopy = j.Branch, j.NoCopy
 		}
 		resume := j.loop.Resume
 		j.Remote.Import(logs, func(err error) { resume(func() { done(err) }) })
@@ -119,8 +116,7 @@ func (j *job) writeLocal(targets []target, done func(error)) {
 
 func (j *job) newRewrite(t target, p backup.Partition, records []record.Record) *rewrite {
 	w := &rewrite{producer: int64(j.ProducerID)}
-	w.appendTime = j.Images.Load().Level() >= image.LevelBranches &&
-		j.source.setting(t.Topic, "message.timestamp.type") == "LogAppendTime"
+	w.appendTime = j.source.setting(t.Topic, "message.timestamp.type") == "LogAppendTime"
 	if t.keepsOffsets {
 		w.records = records
 		w.end = p.End

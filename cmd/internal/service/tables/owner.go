@@ -25,7 +25,7 @@ type owner struct{ image func() *image.Image }
 
 func (o owner) Stamp() string {
 	img := o.image()
-	if img.Level() < image.LevelActiveStore || img.Term().ID == 0 {
+	if img.Term().ID == 0 {
 		return ""
 	}
 	return fmt.Sprintf("%s/%d/%x", img.ClusterID, img.Term().Term, img.Term().ID)

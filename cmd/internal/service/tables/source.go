@@ -99,11 +99,6 @@ func (s *source) ID(context.Context, string) (string, error) { return s.id.Strin
 
 func (s *source) Settings(context.Context, string) (connect.Config, error) { return s.settings, nil }
 
-// FeatureLevel returns that of the cluster.
-func (s *source) FeatureLevel(context.Context) (int16, error) {
-	return s.node.Images().Load().Level(), nil
-}
-
 func fetchError(partition int32, f protocol.Fault) error {
 	err := errors.New(f.Code.Name())
 	if f.Reason != "" {

@@ -14,7 +14,7 @@ import (
 func (s *Sources) sickNodes(context.Context) (out []condition.Found) {
 	img := s.Monitor.Load()
 	forAll := img.ControllerID == s.NodeID && s.Monitor.InTouch()
-	forItself := img.Level() < image.LevelDemotion || img.ControllerID == protocol.NoNode
+	forItself := img.ControllerID == protocol.NoNode
 	for _, symptom := range s.Monitor.Progress().Symptoms {
 		if forAll || forItself && symptom.Node == s.NodeID {
 			out = append(out, s.symptomFound(img, symptom))
@@ -34,7 +34,7 @@ func (s *Sources) symptomFound(img *image.Image, symptom protocol.Symptom) condi
 	detail := node.String() + ": " + symptom.String()
 	_, demoted := img.Demotion(symptom.Node)
 	if !demoted && symptom.Kind != protocol.DiskFailing && len(img.Nodes()) > 1 {
-		detail += s.obstacle(img, symptom)
+		detail += s.obstacle(symptom)
 	}
 	var f condition.Found
 	switch symptom.Kind {
@@ -67,11 +67,9 @@ func linkName(s protocol.Symptom) string {
 }
 
 // obstacle says why a node with a symptom is not demoted.
-func (s *Sources) obstacle(img *image.Image, symptom protocol.Symptom) string {
+func (s *Sources) obstacle(symptom protocol.Symptom) string {
 	const notDemoted = "; it is not demoted, because "
 	switch {
-	case img.Level() < image.LevelDemotion:
-		return notDemoted + "that needs feature level 5 (troupe cluster upgrade)"
 	case !s.Monitor.Broker().Bool("auto.demotion.enable"):
 		return notDemoted + "auto.demotion.enable is false"
 	case !symptom.Outlier:

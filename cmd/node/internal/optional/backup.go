@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/group/txn"
 	"github.com/troupe-broker/troupe/partition/backup"
@@ -108,7 +107,7 @@ func (b *Backups) metadata() backup.Metadata {
 	}
 	origin := img.ClusterRestore()
 	return backup.Metadata{
-		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: b.Images.InTouch(),
+		Ready: true, InTouch: b.Images.InTouch() && img.Term().ID != 0,
 		Cluster: b.Cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
 		Includes: img.Includes, Live: liveNodes(img), Restores: restores, Remembered: series, Alarm: alarm,
 		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch, Sync: sync,
@@ -126,10 +125,9 @@ func (b *Backups) metadata() backup.Metadata {
 				}
 			}
 		},
-		Settings: func() ([]byte, error) { return restore.EncodeSettings(img, values, backup.Omissions{}) },
-		Extended: img.Level() >= image.LevelPartialBackups, Exclude: b.Images.Broker().List(config.BackupExclude),
-		OwnBackup:       origin != nil && origin.OwnBackup,
-		SettingsWithout: func(o backup.Omissions) ([]byte, error) { return restore.EncodeSettings(img, values, o) },
+		Exclude:   b.Images.Broker().List(config.BackupExclude),
+		OwnBackup: origin != nil && origin.OwnBackup,
+		Settings:  func(o backup.Omissions) ([]byte, error) { return restore.EncodeSettings(img, values, o) },
 	}
 }
 

@@ -66,7 +66,7 @@ func StartHolds(host *Host, files env.FS, log *slog.Logger) (_ *Holds, err error
 func (h *Holds) policy(id protocol.TopicID) partition.HoldPolicy {
 	img := h.host.Images.Load()
 	t, ok := img.TopicByID(id)
-	if !ok || img.Level() < image.LevelTableHolds || !config.IsIceberg(t.Config) || h.host.IsSecret(t.Name) {
+	if !ok || !config.IsIceberg(t.Config) || h.host.IsSecret(t.Name) {
 		return partition.HoldPolicy{}
 	}
 	return partition.HoldPolicy{Table: config.IcebergTableName(t.Name, t.Config), Wait: config.IcebergWait(t.Config)}
@@ -156,9 +156,6 @@ func (a *holdsActor) tick(ctx *actors.Context) {
 	a.reports[a.host.Node] = holdsReport{byWriter[a.host.Node], ctx.Mono()}
 	a.summarize(ctx.Mono())
 	a.save(ctx)
-	if a.image.Level() < image.LevelTableHolds {
-		return
-	}
 	tables := a.offsetsToSend()
 	for _, node := range a.image.LiveNodes() {
 		if node.ID == a.host.Node || tables == nil && byWriter[node.ID] == nil {

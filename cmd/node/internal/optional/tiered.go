@@ -109,10 +109,10 @@ func (r *Tiered) metadata() partition.RemoteMetadata {
 	img := r.Images.Load()
 	live := liveNodes(img)
 	return partition.RemoteMetadata{
-		Ready: true, Supported: img.Level() >= image.LevelTiering && img.Term().ID != 0, Cluster: r.Cluster,
+		Ready: true, HasTerm: img.Term().ID != 0, Cluster: r.Cluster,
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),
 		Housekeeper: len(live) > 0 && live[0] == r.Node, Live: live, Restoring: CheckRestoring(img) != nil,
-		Records: img.Level() >= image.LevelActiveStore, Active: img.ActiveStore(), Stores: img.StoresInUse(r.locations),
+		Active: img.ActiveStore(), Stores: img.StoresInUse(r.locations),
 		MayLag: r.Images.MayLag(), Sync: sync,
 		Nodes:        func() []partition.RemoteNodeStores { return nodeStores(img) },
 		MoveObstacle: func() string { return r.moveObstacle(img) },

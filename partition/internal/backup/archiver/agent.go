@@ -150,7 +150,7 @@ func (a *agent) serve(m *protocol.BackupStep) {
 	case !hasKey:
 		a.respond(m, nil, storeError{errors.New("its backup.encryption.key lacks the key that the coordinator uses")})
 	case r.Mark == points.MarkFirst:
-		a.session = &session{attempt: r.Attempt, base: a.wanted, began: a.ctx.Now().UnixMilli(), extended: r.Extended}
+		a.session = &session{attempt: r.Attempt, base: a.wanted, began: a.ctx.Now().UnixMilli()}
 		fallthrough
 	default:
 		a.step(m, r)

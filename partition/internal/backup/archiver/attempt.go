@@ -49,12 +49,10 @@ type attempt struct {
 	logs   []*points.Log
 	seen   []points.Seen
 
-	// extended is Metadata.Extended at its beginning.
-	extended bool
-	omitted  status.Omissions
-	lacked   map[protocol.NamedPartition]status.Lack   // by the last point
-	failing  map[protocol.TopicPartition]time.Duration // the next failingSince
-	stuck    map[int64]bool                            // see response.Stuck
+	omitted status.Omissions
+	lacked  map[protocol.NamedPartition]status.Lack   // by the last point
+	failing map[protocol.TopicPartition]time.Duration // the next failingSince
+	stuck   map[int64]bool                            // see response.Stuck
 	// uploads are the keys of the new objects of other nodes. discard says that one is not in the store.
 	uploads map[protocol.NodeID][]string
 	discard bool
@@ -68,8 +66,6 @@ type attempt struct {
 
 func (a *attempt) check(done func(error)) {
 	switch {
-	case !a.meta.Supported:
-		done(storeError{errors.New("backups need feature level 4: run 'troupe cluster upgrade'")})
 	case !a.meta.InTouch:
 		done(errors.New("the node cannot reach the controller"))
 	case a.checked:
@@ -257,7 +253,7 @@ func (a *attempt) storeSettings(done func(error)) {
 	f := a.auditOf(a.series.Name)
 	key := a.keys.Using(a.key)
 	a.root.Offload(func() error {
-		plain, err := a.encodeSettings()
+		plain, err := a.meta.Settings(a.omitted)
 		next.Digest = hex.EncodeToString(key.Digest(plain))
 		if was := a.header.Settings; next.Digest != was.Digest || f != nil && f.settings == was.Object {
 			data = key.Seal(plain)
@@ -271,13 +267,6 @@ func (a *attempt) storeSettings(done func(error)) {
 		a.header.Settings = next
 		a.series.Store.Upload(next.Object, data, func(err error) { done(ofStore(err)) })
 	})
-}
-
-func (a *attempt) encodeSettings() ([]byte, error) {
-	if a.extended {
-		return a.meta.SettingsWithout(a.omitted)
-	}
-	return a.meta.Settings()
 }
 
 func (a *attempt) expireBefore(oldest points.Ref) {
@@ -296,9 +285,7 @@ func (a *attempt) write(done func(error)) {
 	}
 	if f := a.auditOf(a.series.Name); f != nil {
 		a.expireBefore(f.expiry)
-		if f.alarmed {
-			a.header.Damage = f.damage
-		}
+		a.header.Damage = f.damage
 	}
 	var next *provenEntry
 	a.root.Offload(func() (err error) {
@@ -351,9 +338,5 @@ func (a *attempt) commit(next *provenEntry, done func(error)) {
 }
 
 func (a *attempt) writeReceipt(sequence int64, done func(error)) {
-	if !a.extended {
-		done(nil)
-		return
-	}
 	a.series.Store.Upload(points.ReceiptKey(sequence), []byte("The catalog has this entry\n"), done)
 }

@@ -37,8 +37,6 @@ type audited struct {
 	// err is a problem other than damage. complete is false if it has ended the audit.
 	err      error
 	complete bool
-	// alarmed is false if the feature level allowed no alarm.
-	alarmed bool
 }
 
 // auditor checks all retained restore points, one audit at a time. It publishes a result only when the cluster metadata
@@ -214,12 +212,8 @@ func (a *auditor) publish(w *written) {
 	if !meta.Ready {
 		return
 	}
-	was := cmp.Or(a.auditOf(r.series), &audited{alarmed: true})
-	r.alarmed = meta.Extended
-	if r.alarmed && !was.alarmed {
-		before = nil
-	}
-	if next := alarm.After(r.series, r.oldest, before, r.damage); meta.Extended && next != alarm {
+	was := cmp.Or(a.auditOf(r.series), &audited{})
+	if next := alarm.After(r.series, r.oldest, before, r.damage); next != alarm {
 		a.config.SetAlarm(next.Encode())
 		return
 	}
@@ -233,16 +227,13 @@ func (a *auditor) publish(w *written) {
 	a.unpublished = nil
 }
 
-// reportDamage adds the damaged points. They are a problem by themselves only where there can be no alarm.
+// reportDamage adds the damaged points.
 func (c *coordinator) reportDamage(r *report) {
 	damage := c.knownDamage(c.series.Name, c.catalog)
 	r.Damaged = damage.From(c.catalog.Oldest.Point)
 	last := c.auditOf(c.series.Name)
 	if last != nil && last.err != nil {
 		r.Problem = last.err.Error()
-	}
-	if len(r.Damaged) > 0 && last != nil && !last.alarmed {
-		r.Problem = damage.String() + "; put the objects back, or run 'troupe cluster upgrade' and accept the loss"
 	}
 }
 

@@ -113,7 +113,7 @@ func (a *agent) awaitMarkers(s *session, waiting []barrier, pause, deadline time
 			then(nil)
 		case a.ctx.Mono() < deadline:
 			a.root.After(pause, func() { a.awaitMarkers(s, rest, min(2*pause, 20*pollEvery), deadline, then) })
-		case s.extended && !slices.ContainsFunc(rest, func(b barrier) bool { return b.next < b.end }):
+		case !slices.ContainsFunc(rest, func(b barrier) bool { return b.next < b.end }):
 			for _, b := range rest {
 				b.stuckBelow = b.end
 			}

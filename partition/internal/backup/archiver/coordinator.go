@@ -87,10 +87,7 @@ func (c *coordinator) Receive(ctx *actors.Context, msg any) {
 func (c *coordinator) begin(meta Metadata) {
 	a := &attempt{coordinator: c, id: c.ctx.Rand(), began: c.ctx.Mono(), meta: meta, nodes: meta.Live}
 	a.failing = map[protocol.TopicPartition]time.Duration{}
-	a.extended = meta.Extended
-	if a.extended {
-		c.exclude = meta.Exclude
-	}
+	c.exclude = meta.Exclude
 	c.attempt = a
 	mark := func(mark int, settle bool) func(func(error)) {
 		return func(done func(error)) { a.ask(&request{Mark: mark, Settle: settle}, c.stepTimeout(), done) }
@@ -188,7 +185,7 @@ func (c *coordinator) reach(node protocol.NodeID) actors.PID {
 // ask sends a request to every agent, and keeps their responses.
 func (a *attempt) ask(r *request, timeout time.Duration, then func(error)) {
 	r.Attempt = a.id
-	r.Extended = a.extended
+	r.Extended = true
 	r.Report = a.report()
 	body, responses, waiting := encode(r), map[protocol.NodeID]*response{}, map[protocol.NodeID]bool{}
 	ended := false

@@ -15,14 +15,14 @@ type request struct {
 	// Mark is the one to take, or -1. Settle then waits for the markers of the commits so far.
 	Mark   int
 	Settle bool
-	// Extended is that of the Metadata. It lets Settle return response.Stuck instead of failing.
+	// Extended is always set. Without it, an agent of 0.5.0 would fail instead of returning response.Stuck.
 	Extended bool `json:",omitempty"`
 	// Flush has the records up to the last mark uploaded, for an entry whose metadata has Offset.
 	Flush  bool
 	Offset int64
 	// Redo has the partitions that lack an object, and Began of the log that does.
 	Redo map[string]int64 `json:",omitempty"`
-	// ListKeys only asks for response.Keys. An earlier release takes it for the end of an attempt.
+	// ListKeys only asks for response.Keys.
 	ListKeys bool `json:",omitempty"`
 	// Report alone, without any of the above, ends the attempt.
 	Report report

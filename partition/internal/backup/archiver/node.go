@@ -37,7 +37,7 @@ type Config struct {
 	Metadata func() Metadata
 	// Remember asks for Metadata.Remembered to be set. It is called again until that has happened.
 	Remember func(string)
-	// SetAlarm does the same for Metadata.Alarm. It is needed with Metadata.Extended.
+	// SetAlarm does the same for Metadata.Alarm.
 	SetAlarm func(string)
 	// Reach returns the agent of another node. It is zero without a link.
 	Reach func(protocol.NodeID) actors.PID
@@ -48,7 +48,7 @@ type Config struct {
 	Reads func(record.Batch) []points.Read
 	// Committing reports whether a value of __transaction_state is a commit whose markers may be missing.
 	Committing func(value []byte) bool
-	// Producer returns the producer ID in such a value. It is needed with Metadata.Extended.
+	// Producer returns the producer ID in such a value.
 	Producer func(value []byte) int64
 }
 
@@ -56,25 +56,23 @@ type Config struct {
 type Metadata struct {
 	// Ready says that the node serves clients. The rest is empty until then.
 	Ready bool
-	// Supported says that the feature level allows backups, and InTouch that the node reaches the controller.
-	Supported, InTouch bool
-	Cluster            string
-	Offset             int64
-	Position           protocol.MetadataPosition
-	Includes           func(protocol.MetadataPosition) bool
-	Live               []protocol.NodeID // in order
-	NextProducerID     protocol.ProducerID
-	LeaderEpoch        protocol.LeaderEpoch // the highest
-	Partitions         iter.Seq[Partition]
+	// InTouch says that the node reaches the controller, and that its term has begun.
+	InTouch        bool
+	Cluster        string
+	Offset         int64
+	Position       protocol.MetadataPosition
+	Includes       func(protocol.MetadataPosition) bool
+	Live           []protocol.NodeID // in order
+	NextProducerID protocol.ProducerID
+	LeaderEpoch    protocol.LeaderEpoch // the highest
+	Partitions     iter.Seq[Partition]
 	// Remembered is the text that Config.Remember was last given in this cluster.
 	Remembered string
 	// Restores has the topic that each restore of one reads, by the restore's ID.
 	Restores map[string]protocol.TopicID
 	// Settings encodes what a restore needs beside the records. It may take a while.
-	Settings func() ([]byte, error)
+	Settings func(status.Omissions) ([]byte, error)
 
-	// Extended says that the feature level allows partial points, exclusions and the record of damage.
-	Extended bool
 	// Alarm is backup.damage.
 	Alarm string
 	// Exclude is backup.exclude.topics.
@@ -82,8 +80,6 @@ type Metadata struct {
 	// OwnBackup is that of the protocol.Restore that has created the cluster.
 	OwnBackup bool
 	Sync      tiering.Sync
-	// SettingsWithout replaces Settings if Extended is set.
-	SettingsWithout func(status.Omissions) ([]byte, error)
 }
 
 // Partition is one of the cluster.

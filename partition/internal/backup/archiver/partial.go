@@ -62,7 +62,7 @@ func (c *coordinator) reportOmissions(r *report) {
 // tolerates notes that a partition fails or is behind, and reports whether the point may lack it.
 func (a *attempt) tolerates(p Partition, isBehind bool) bool {
 	_, lacked := a.lacked[p.named()]
-	if lacked || isBehind || !a.extended {
+	if lacked || isBehind {
 		return lacked
 	}
 	since, known := a.failingSince[p.TopicPartition]
@@ -111,11 +111,8 @@ func (a *attempt) emptyLog(p Partition) *points.Log {
 
 // exclusionWarning says that the coordinator does not apply this node's backup.exclude.topics.
 func exclusionWarning(meta Metadata, r *report) string {
-	switch {
-	case !meta.Ready || r.Series == "" || slices.Equal(meta.Exclude, r.Exclude):
+	if !meta.Ready || r.Series == "" || slices.Equal(meta.Exclude, r.Exclude) {
 		return ""
-	case !meta.Extended:
-		return "backup.exclude.topics has no effect below feature level 5: run 'troupe cluster upgrade'"
 	}
 	return fmt.Sprintf("backup.exclude.topics is %v on some nodes, but node %d last applied %v",
 		meta.Exclude, r.Coordinator, r.Exclude)

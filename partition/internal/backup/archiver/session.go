@@ -25,9 +25,8 @@ type session struct {
 	began   int64         // Unix milliseconds
 	expires time.Duration // monotonic, as is patience
 	marked  map[protocol.TopicPartition]*marked
-	// extended is that of the request, and stuck that of the response.
-	extended bool
-	stuck    []int64
+	// stuck is that of the response.
+	stuck []int64
 
 	// flush is the request for the uploads, until it has its response.
 	// Invariant: the session does not expire while flush is set.

@@ -32,7 +32,7 @@ type Header struct {
 	Topics     int   `json:"topics"`
 	Partitions int   `json:"partitions"`
 	Bytes      int64 `json:"bytes"`
-	// Damage is what the last audit has found, or nil. It needs feature level 5.
+	// Damage is what the last audit has found, or nil.
 	Damage *Damage `json:"damage,omitempty"`
 }
 
@@ -52,8 +52,7 @@ type Point struct {
 	// LeaderEpoch is the highest that it had used.
 	LeaderEpoch protocol.LeaderEpoch `json:"leader_epoch"`
 	// Cuts has the partitions that do not simply end with their logs.
-	Cuts map[string]Cut `json:"cuts,omitempty"`
-	// Omitted needs feature level 5.
+	Cuts    map[string]Cut   `json:"cuts,omitempty"`
 	Omitted status.Omissions `json:"omitted,omitzero"`
 }
 

@@ -36,13 +36,12 @@ const (
 	Exposed      Kind = "exposed"      // the store has records of a secret topic in clear
 	Secret       Kind = "secret"       // a topic is tiered, but is not uploaded because it is secret
 	MoveBlocked  Kind = "move_blocked" // the store cannot move until the operator changes something
-	Unchecked    Kind = "unchecked"    // nodes name different stores, and the feature level has no active one
 )
 
 // Kinds lists them all.
 var Kinds = []Kind{
 	Unconfigured, Unavailable, Denied, Unsupported, Foreign, Mismatch, Corrupt, Missing, Lost, SetAside, Unowned,
-	Behind, Stopped, Exposed, Secret, MoveBlocked, Unchecked,
+	Behind, Stopped, Exposed, Secret, MoveBlocked,
 }
 
 // Problem is something that an operator must know.

@@ -20,8 +20,8 @@ func (a *actor) claim(meta Metadata) {
 			c.Done(err)
 		}
 	}
-	if !meta.Supported {
-		done(errors.New("tiered storage needs feature level 4: run 'troupe cluster upgrade'"))
+	if !meta.HasTerm {
+		done(errors.New("the cluster is starting: try again"))
 		return
 	}
 	a.read(nil, func(error) {
@@ -128,11 +128,8 @@ func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)
 	})
 }
 
-// claimed returns the active store in which any entry of this node's store can be recorded; nil below feature level 5.
+// claimed returns the active store in which any entry of this node's store can be recorded.
 func claimed(meta Metadata, fork protocol.LeaderEpoch) *protocol.ActiveStore {
-	if !meta.Records {
-		return nil
-	}
 	s := meta.Active
 	s.Version++
 	if !s.IsAt(meta.location()) {

@@ -16,7 +16,7 @@
 //
 // # The active store
 //
-// From feature level 5 on, a read ends by having its last entry recorded in the cluster metadata, and only then
+// A read ends by having its last entry recorded in the cluster metadata, and only then
 // publishes it. So of two copies of a store only one can go on (record.go), and one change of the metadata moves the
 // catalog (move.go).
 package catalog

@@ -37,8 +37,6 @@ func (m Metadata) Leaving() bool { return m.Stores.Previous != "" && m.location(
 func (m Metadata) whyNotSwitch() error {
 	var reason string
 	switch move := m.Active.Move; {
-	case !m.Records:
-		reason = "moving the store needs feature level 5: run 'troupe cluster upgrade'"
 	case move.Copying() && move.From != m.Stores.Own:
 		reason = "the move from " + move.From + " is not complete: finish it with the earlier settings first"
 	default:

@@ -31,7 +31,7 @@ func owns(meta Metadata, c *tiering.Catalog) bool {
 
 // mayCreate reports whether the bucket is empty, and the cluster has used none.
 func (a *actor) mayCreate(meta Metadata) bool {
-	return a.access.allowsWrites() && meta.Supported && meta.Store.ID == "" && a.lastRead > 0 &&
+	return a.access.allowsWrites() && meta.HasTerm && meta.Store.ID == "" && a.lastRead > 0 &&
 		len(meta.Active.Entries) == 0 && a.catalog == nil && a.failure == nil && a.mismatch == nil
 }
 
@@ -40,7 +40,7 @@ func (a *actor) mayWrite(meta Metadata) bool { return a.access.allowsWrites() &&
 // mayContinue reports whether the next entry is this cluster's to write.
 func (a *actor) mayContinue(meta Metadata) bool {
 	c := a.catalog
-	if c == nil || a.failure != nil || a.mismatch != nil || !meta.Supported || !owns(meta, c) ||
+	if c == nil || a.failure != nil || a.mismatch != nil || !meta.HasTerm || !owns(meta, c) ||
 		meta.Store.ID != "" && meta.Store.ID != c.Store || !a.isRecorded(meta, c) || !a.mayUseLocation(meta) {
 		return false
 	}
@@ -111,7 +111,7 @@ func (a *actor) reportOwner(meta Metadata) {
 		foreign = errElsewhere(meta, fmt.Sprintf("the nodes %v still name the active one",
 			tiering.Users(meta.Active, meta.Nodes())))
 	}
-	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign, errUnchecked(meta)))
+	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign))
 }
 
 // whyForeign describes a catalog that the cluster does not own. It returns nil while the metadata may only be behind.

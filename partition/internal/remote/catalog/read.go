@@ -60,7 +60,7 @@ func (a *actor) readDue(meta Metadata) bool {
 // readOutdated reports whether the metadata has changed what the last read means.
 func (a *actor) readOutdated(meta Metadata) bool {
 	switch {
-	case a.Handle.begun.Load() == 0 || !meta.Records:
+	case a.Handle.begun.Load() == 0 || !meta.Ready:
 		return false
 	case meta.location() != a.locationAtRead:
 		return true
@@ -113,7 +113,7 @@ func (a *actor) read(own *tiering.Entry, then func(error)) {
 				a.catalog = found
 				a.lastRead = number
 				now := a.Metadata()
-				a.ownedAtRead = now.Records && found != nil && owns(now, found)
+				a.ownedAtRead = now.Ready && found != nil && owns(now, found)
 			}
 		}
 		if a.mismatch != nil {
@@ -149,7 +149,7 @@ func (a *actor) follow(meta Metadata, own *tiering.Entry, then func(c *tiering.C
 			then(nil, mismatch, nil)
 			return
 		}
-		if now := a.Metadata(); found == nil || !now.Records || owns(now, found) {
+		if now := a.Metadata(); found == nil || !now.Ready || owns(now, found) {
 			a.moved = nil
 			a.record(found, 0, func(c *tiering.Catalog, err error) { then(c, nil, err) })
 			return

@@ -61,7 +61,7 @@ func (a *actor) mayUseLocation(meta Metadata) bool {
 
 // hasNodeElsewhere reports whether a live node uses a location that the metadata does not name.
 func (m Metadata) hasNodeElsewhere() bool {
-	return m.Records && slices.ContainsFunc(m.Nodes(), func(n tiering.NodeStores) bool {
+	return m.Ready && slices.ContainsFunc(m.Nodes(), func(n tiering.NodeStores) bool {
 		return n.Own != "" && slices.Contains(m.Live, n.Node) && !m.Active.IsAt(m.Active.UsedBy(n.StoreLocations))
 	})
 }
@@ -77,30 +77,15 @@ func errElsewhere(meta Metadata, why string) error {
 		strings.Join(meta.Active.Locations, " or "), meta.location(), why, remedy)}
 }
 
-// errUnchecked is the problem of nodes that may write to two copies of a store, because nothing records entries.
-func errUnchecked(meta Metadata) error {
-	if meta.Records || meta.Nodes == nil {
-		return nil
-	}
-	for _, n := range meta.Nodes() {
-		if other := meta.Active.UsedBy(n.StoreLocations); other != "" && other != meta.location() {
-			return &bucket.Error{Kind: bucket.Unchecked, Reason: fmt.Sprintf(
-				"this broker uses %s and node %d uses %s; unless these are the same store, records can be lost",
-				meta.location(), n.Node, other)}
-		}
-	}
-	return nil
-}
-
 // isRecorded reports whether a node may act on a catalog of its cluster.
 func (a *actor) isRecorded(meta Metadata, c *tiering.Catalog) bool {
-	return !meta.Records || a.recorded == c.ID || c.Standing(meta.Active) == tiering.Recorded
+	return !meta.Ready || a.recorded == c.ID || c.Standing(meta.Active) == tiering.Recorded
 }
 
 // record has the last entry of a catalog recorded, if it is this cluster's. It reads on if the metadata is further.
 func (a *actor) record(found *tiering.Catalog, attempt int, then func(*tiering.Catalog, error)) {
 	meta := a.Metadata()
-	if found == nil || !meta.Records || !owns(meta, found) || meta.Store.ID != "" && meta.Store.ID != found.Store {
+	if found == nil || !meta.Ready || !owns(meta, found) || meta.Store.ID != "" && meta.Store.ID != found.Store {
 		then(found, nil)
 		return
 	}

@@ -7,24 +7,6 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
-func TestDifferentStoresAreReportedBelowLevel5(t *testing.T) {
-	for _, c := range []struct {
-		other            protocol.StoreLocations
-		level5, reported bool
-	}{
-		{other: protocol.StoreLocations{Own: "s3://b"}, reported: true},
-		{other: protocol.StoreLocations{Own: "s3://b"}, level5: true},
-		{other: protocol.StoreLocations{Own: "s3://a"}},
-		{},
-	} {
-		meta := Metadata{Records: c.level5, Stores: protocol.StoreLocations{Own: "s3://a"}}
-		meta.Nodes = func() []tiering.NodeStores { return []tiering.NodeStores{{Node: 2, StoreLocations: c.other}} }
-		if err := errUnchecked(meta); (err != nil) != c.reported {
-			t.Errorf("%+v: %v", c, err)
-		}
-	}
-}
-
 func TestACatalogIsNotForeignWhileTheNodeMayLag(t *testing.T) {
 	ahead := &tiering.Catalog{}
 	ahead.Metadata.Term = 2

@@ -18,15 +18,13 @@ type Metadata struct {
 	// MayLag says that the node is cut off, or cannot store metadata, so that other nodes may be far ahead.
 	MayLag bool
 	Sync   tiering.Sync
-	// Supported says that the feature level allows tiered storage.
-	Supported bool
-	Cluster   string
-	Position  protocol.MetadataPosition
-	Includes  func(protocol.MetadataPosition) bool
-	Store     protocol.RemoteStore
-	// Records says that the feature level has an active store.
-	Records bool
-	Active  protocol.ActiveStore
+	// HasTerm says that a controller has begun its term, so that Position identifies this cluster.
+	HasTerm  bool
+	Cluster  string
+	Position protocol.MetadataPosition
+	Includes func(protocol.MetadataPosition) bool
+	Store    protocol.RemoteStore
+	Active   protocol.ActiveStore
 	// Stores are this node's, and Nodes returns those of all registered nodes.
 	Stores protocol.StoreLocations
 	Nodes  func() []tiering.NodeStores

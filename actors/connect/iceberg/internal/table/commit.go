@@ -172,12 +172,8 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	s.Summary, checkpoint.Rows = t.summary(e)
 	checkpoint.Snapshot = id
 	properties := map[string]string{rules.CheckpointKey: checkpoint.Encode()}
-	maps.Copy(s.Summary, properties)
-	var header map[string]string
-	if t.config.ShortSummaries != nil && t.config.ShortSummaries(ctx) {
-		header, s.Summary[rules.CheckpointKey] = properties, rules.InManifestList
-	}
-	list, err := format.EncodeManifestList(s, append(manifests, kept...), header)
+	s.Summary[rules.CheckpointKey] = rules.InManifestList
+	list, err := format.EncodeManifestList(s, append(manifests, kept...), properties)
 	if err == nil {
 		err = t.config.Files.Write(ctx, s.ManifestList, list)
 	}

@@ -30,8 +30,6 @@ type Config struct {
 	Target    int64 // bytes of a data file
 	// Vanished is the error of Refresh when the table no longer exists. nil stands for rules.ErrFenced.
 	Vanished error
-	// ShortSummaries reports whether a new snapshot may use rules.InManifestList. nil means no.
-	ShortSummaries func(context.Context) bool
 	// Maintenance is shared with other tables. nil sets no limit.
 	Maintenance *Maintenance
 	// Now returns Unix milliseconds. nil stands for the system's clock.

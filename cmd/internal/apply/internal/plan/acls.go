@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -108,13 +107,10 @@ func describe(a protocol.ACL) string {
 
 // checkRoles refuses roles where they would be stored without effect.
 func (p *planner) checkRoles(added []manifest.ACL) {
-	if p.have.Level >= image.LevelRoles {
+	if p.have.Level > 0 {
 		return
 	}
-	why := "this cluster is not troupe: it would store them, but not enforce them; give the rules to each user"
-	if p.have.Level > 0 {
-		why = fmt.Sprintf("they need feature level %d; run 'troupe cluster upgrade'", image.LevelRoles)
-	}
+	const why = "this cluster is not troupe: it would store them, but not enforce them; give the rules to each user"
 	reported := map[string]bool{}
 	for _, a := range added {
 		_, member := acl.MemberOf(a.ACL)
@@ -123,7 +119,7 @@ func (p *planner) checkRoles(added []manifest.ACL) {
 		case member || strings.HasPrefix(a.Principal, acl.RolePrefix):
 			reported[owner.String()] = true
 			p.fail(a.At, "%v: cannot use roles: %s", owner, why)
-		case p.have.Level == 0 && strings.HasPrefix(a.Principal, "Group:"):
+		case strings.HasPrefix(a.Principal, "Group:"):
 			reported[owner.String()] = true
 			p.warn(a.At, "Apache Kafka's own authorizer matches no client to %s", a.Principal)
 		}

@@ -22,7 +22,7 @@ import (
 )
 
 // ErrUnsupported means that a cluster lacks troupe's extensions for migrations. Nothing was changed there.
-var ErrUnsupported = errors.New("the cluster does not run troupe, or its feature level is below 4")
+var ErrUnsupported = errors.New("the cluster does not run troupe")
 
 var (
 	errPending     = errors.New("the change is not in force yet")
