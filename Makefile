@@ -342,23 +342,6 @@ bench: bin/troupe $(BENCH_BASELINE)  ## troupe beside Apache Kafka and a release
 side-by-side: bin/troupe $(BENCH_BASELINE)  ## the same into docs/side-by-side, in about 40 minutes
 	$(BENCH) -out docs/side-by-side
 
-.PHONY: bench-tiered
-bench-tiered: bin/troupe  ## tiered storage, in about 25 minutes; needs Java, MinIO and 56 GB of free space
-	$(GO) run ./simulations/bench -troupe bin/troupe -jar-cache $(CACHE)/java -rows tiered -rounds 3 -seconds 3 \
-		$(BENCHFLAGS)
-
-.PHONY: bench-backup
-bench-backup: bin/troupe  ## the cost of backups and the time to restore; needs 46 GB of free space
-	$(GO) run ./simulations/bench -troupe bin/troupe -kafka none -rows backup -rounds 3 -seconds 8 $(BENCHFLAGS)
-
-.PHONY: bench-iceberg
-bench-iceberg: bin/troupe  ## Iceberg tables beside Apache Iceberg's sink connector; needs Java
-	$(GO) run ./simulations/bench -troupe bin/troupe -jar-cache $(CACHE)/java -rows iceberg -rounds 3 $(BENCHFLAGS)
-
-.PHONY: bench-sick
-bench-sick: bin/troupe  ## clients during a hung disk, a slow disk and a wrong MTU; needs root, Java and nft
-	$(GO) run ./simulations/internal/sickbench -troupe bin/troupe -jar-cache $(CACHE)/java $(BENCHFLAGS)
-
 $(CACHE)/optimised/%/troupe:
 	$(unpack-release)
 	$(FASTGO) build -C $(@D)/src -tags '$(TAGS)' -ldflags '-s -w -X main.version=$* -X main.commit=$(call commit-of,$*)' -o $@ ./cmd/troupe

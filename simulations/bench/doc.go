@@ -13,9 +13,6 @@
 //
 //	go test ./simulations/bench -run PublishedPage -rewrite
 //
-// `-rows tiered` measures tiered storage (tiered.go), `-rows backup` backups (backup.go), and `-rows iceberg` Iceberg
-// tables (iceberg.go). Those rows are not published, and their files state the targets and methods.
-//
 // To profile, hold one subject at a fixed rate. The nodes serve /debug/pprof on ports 21302, 21305 and 21308:
 //
 //	go run ./simulations/bench -kafka none -rows realistic -subjects 'troupe disk' -hold -rounds 1 -seconds 30

@@ -18,7 +18,7 @@ const latencyBytes = 1000 // of a record whose way is timed
 
 // latencyResult is the time from the moment a record was due to be produced to the moment a consumer had it, in milliseconds.
 type latencyResult struct {
-	P50, P99, P999 float64
+	P50, P99 float64
 }
 
 // endToEnd produces 1 KB records at a fixed rate, open loop, and reads them back with another client.
@@ -75,7 +75,7 @@ func endToEnd(b *process.Broker, topic string, rate int, warm, span time.Duratio
 // latencyOf reads microseconds.
 func latencyOf(hist *hdrhistogram.Histogram) latencyResult {
 	ms := func(q float64) float64 { return float64(hist.ValueAtQuantile(q)) / 1000 }
-	return latencyResult{P50: ms(50), P99: ms(99), P999: ms(99.9)}
+	return latencyResult{P50: ms(50), P99: ms(99)}
 }
 
 // sleep waits until a record is due. Go's timers wake an idle process up to a millisecond late, which would count as the broker's; so the kernel is asked

@@ -130,9 +130,6 @@ func (l fetchLoad) readAnswer(r *bufio.Reader) (int, error) {
 	return size - fixed, nil
 }
 
-// tailRate is what is written and read, in records a second, while others catch up.
-const tailRate = 5_000
-
 // store fills a topic with a GiB of whole batches, and returns the load that reads them.
 func store(c *client, topic string) (fetchLoad, error) {
 	batch, records := encodeBatch(256 << 10)

@@ -43,8 +43,6 @@ var helpers = map[string]func(dir string) error{
 	"source":     source,
 	"tls-source": tlsSource,
 	"discard":    func(string) error { return discardBroker(limitAddr) },
-	"memory-s3":  serveMemoryS3,
-	"tail":       tailHelper,
 }
 
 // options are the command line.
@@ -60,8 +58,6 @@ type options struct {
 	hold                           bool
 	warmUpMax                      time.Duration
 	overrides                      map[string]string
-	tiered                         tieredSizes
-	backupMB, icebergMB            int64
 }
 
 func parseFlags() options {
@@ -73,8 +69,7 @@ func parseFlags() options {
 		"`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without Kafka")
 	flag.StringVar(&o.jarCache, "jar-cache", "", "`directory` that keeps fetched jars (default in -work)")
 	flag.StringVar(&o.rowNames, "rows", "",
-		"comma-separated rows, \"tiered\", \"backup\" or \"iceberg\" for those so named, "+
-			"or \"all\" for the others (default those marked *)"+describeRows())
+		"comma-separated rows, or \"all\" (default those marked *)"+describeRows())
 	flag.StringVar(&o.only, "subjects", "",
 		"measure only subjects whose label has one of these comma-separated `prefixes`, such as \"troupe disk,fio\"")
 	flag.Func("loads", "measure only the produce, end-to-end and scaling workloads that match this `regexp`",
@@ -92,9 +87,6 @@ func parseFlags() options {
 	flag.Func("set", "further settings of troupe, as `key=value,...`", func(list string) error {
 		return parseSettings(list, o.overrides)
 	})
-	o.tiered.addFlags()
-	flag.Int64Var(&o.backupMB, "backup-mb", 2000, "row backup-restore: the small backup, a tenth of the large")
-	flag.Int64Var(&o.icebergMB, "iceberg-mb", 1000, "rows iceberg-*: size of the topic, or of all topics")
 	flag.Parse()
 	o.span = time.Duration(*seconds * float64(time.Second))
 	return o
@@ -117,11 +109,8 @@ func parseSettings(list string, settings map[string]string) error {
 }
 
 func measure(o options) error {
-	if o.rounds < 1 || o.span <= 0 || o.rate < 1 || o.icebergMB < 1 {
-		return errors.New("-rounds, -seconds, -rate and -iceberg-mb must be positive")
-	}
-	if err := o.tiered.check(); err != nil {
-		return err
+	if o.rounds < 1 || o.span <= 0 || o.rate < 1 {
+		return errors.New("-rounds, -seconds and -rate must be positive")
 	}
 	selected, err := selectRows(o.rowNames)
 	if err != nil {

@@ -29,11 +29,8 @@ type produceLoad struct {
 	Led       [][]int32
 	Warm, For time.Duration
 	TLS       *tls.Config // nil: plaintext
-	Token     string      // for OAUTHBEARER; empty: no authentication
 	// MBps is the rate to send at; 0 means as fast as possible.
 	MBps float64
-	// FromDue measures latency from when MBps makes a request due, so that a stall counts for all that it delays.
-	FromDue bool
 	// Bytes, unless 0, ends the load once that much is acknowledged. For is then a timeout.
 	Bytes int64
 }
@@ -83,9 +80,6 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 				return produceResult{}, err
 			}
 			defer c.Close()
-			if err := authenticate(c, l.Token); err != nil {
-				return produceResult{}, err
-			}
 			conns = append(conns, &produceConn{conn: c, frames: frames, next: n * len(frames) / l.Conns, depth: l.Depth, topicLen: len(l.Topic),
 				hist: hdrhistogram.New(1, 60_000_000, 2), credit: make(chan struct{}, l.Depth), issued: make(chan struct{}, l.Depth), sent: make([]time.Time, l.Depth)})
 		}
@@ -95,7 +89,6 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 	for _, c := range conns {
 		if l.MBps > 0 {
 			c.interval = time.Duration(float64(len(batch)*len(conns)) / l.MBps * float64(time.Microsecond))
-			c.fromDue = l.FromDue
 		}
 		wg.Add(2)
 		go func() { defer wg.Done(); errs <- c.send(&stop) }()
@@ -176,7 +169,6 @@ type produceConn struct {
 	depth     int
 	topicLen  int
 	interval  time.Duration // between requests; 0: none
-	fromDue   bool          // see produceLoad
 	credit    chan struct{} // a token is held by every request in flight
 	issued    chan struct{} // a token for every request written, for receive to wait for
 	sent      []time.Time   // by correlation id modulo depth; written before the request is issued
@@ -190,17 +182,14 @@ type produceConn struct {
 func (c *produceConn) send(stop *atomic.Bool) error {
 	defer close(c.issued)
 	w := bufio.NewWriterSize(c.conn, min(256<<10, c.depth*len(c.frames[0])))
-	start, wait := time.Now(), time.Sleep
-	if c.fromDue {
-		wait = sleep
-	}
+	start := time.Now()
 	for corr := uint32(0); !stop.Load(); corr++ {
 		due := start.Add(time.Duration(corr) * c.interval)
 		if c.interval > 0 {
 			if err := w.Flush(); err != nil {
 				return err
 			}
-			wait(time.Until(due))
+			time.Sleep(time.Until(due))
 		}
 		select {
 		case c.credit <- struct{}{}:
@@ -212,10 +201,7 @@ func (c *produceConn) send(stop *atomic.Bool) error {
 		}
 		frame := c.frames[c.next]
 		c.next = (c.next + 1) % len(c.frames)
-		if !c.fromDue {
-			due = time.Now()
-		}
-		c.sent[corr%uint32(c.depth)] = due
+		c.sent[corr%uint32(c.depth)] = time.Now()
 		var head [12]byte
 		copy(head[:], frame)
 		binary.BigEndian.PutUint32(head[8:], corr)

@@ -89,8 +89,8 @@ var (
 	metricOrder = []string{
 		"highest records/s", "MB/s", "of fio", ofCopy, "of limit", "M records/s", "M records/CPU s", "per s",
 		"CPU s/GB", ofSmallScale, "machine CPU s/GB", "CPU us/record", "machine CPU us/record", "CPU us each",
-		"broker cores", "JIT cores", "client cores", "p50 ms", "p99 ms", "p999 ms", "writes ms", "start ms", "made ms",
-		"after kill -9 ms", "RSS MB", "more RSS MB", "idle CPU %", "stolen %",
+		"broker cores", "JIT cores", "client cores", "p50 ms", "p99 ms", "writes ms", "start ms", "RSS MB",
+		"stolen %",
 	}
 	subjectOrder = []string{
 		troupeDisk, troupeOS, "troupe", baselineDisk, baselineOS, defaultKafka, flushingKafka,
@@ -142,7 +142,7 @@ func (r *report) print(w io.Writer) error {
 		}
 	}
 	text += "\n"
-	for _, t := range slices.Concat(targets(), icebergTargets(), icebergCostTargets()) {
+	for _, t := range targets() {
 		if v := r.judge(t); v.result != "" {
 			text += fmt.Sprintf("%s\t%s\t%s\t%s\n", v.measurement, v.target, v.result, v.met)
 		}

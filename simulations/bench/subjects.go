@@ -10,9 +10,6 @@ const (
 	kafkaAddr  = "127.0.0.1:21192"
 	kafkaVotes = "127.0.0.1:21193"
 
-	minioPort = 21200 // and the next
-	proxyPort = 21210 // in front of an S3 server
-
 	// First ports of clusters.
 	troupePorts   = 21300
 	baselinePorts = 21400

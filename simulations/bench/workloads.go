@@ -35,7 +35,6 @@ var (
 		produce:  produceLoad{Partitions: 3 * replicas, BatchBytes: 16 << 10, Conns: 1, Depth: 32}}
 
 	lowRate        = atRate("end to end 20000/s", 1, 20_000, allDurabilities)
-	mediumRate     = atRate("end to end 50000/s", 1, 50_000, exceptFlushing)
 	highRate       = atRate("end to end 100000/s", 1, 100_000, exceptFlushing)
 	replicatedRate = atRate("end to end RF 3 5000/s", replicas, 5_000, exceptFlushing)
 )

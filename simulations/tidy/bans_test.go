@@ -61,8 +61,6 @@ var grants = []struct{ where, what, why string }{
 	{"partition/internal/remote/cache/cache.go", "sync.Mutex",
 		"readers on any goroutine share the index of cached chunks"},
 	{"partition/internal/remote/bucket/suspects.go", "sync.Mutex", "every actor that reads the store adds to them"},
-	{"partition/internal/remote/synthetic", "os",
-		"a command that writes a bucket for benchmarks; no broker imports it"},
 	{"partition/internal/remote/tiering/page.go", "sync", "a pool of gzip writers (sync.Pool only)"},
 	{"partition/internal/tail", "sync.Mutex", "a replica, I/O threads and readers share the chunks of a tail"},
 	{"partition/storage/tail.go", "sync.Mutex", "several I/O threads write one tail, in order, beside the actor"},

@@ -17,9 +17,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/schema/frame"
 )
 
-// BenchmarkAvroOrders writes records like those of `make bench-iceberg`, without a broker.
+// BenchmarkAvroOrders writes Avro records of an online shop into a table, without a broker.
 func BenchmarkAvroOrders(b *testing.B) {
-	definition, err := os.ReadFile("../../../simulations/bench/testdata/order.avsc")
+	definition, err := os.ReadFile("testdata/order.avsc")
 	w := newWorld(b, 1)
 	w.check(err)
 	w.register(schema.Avro, string(definition))

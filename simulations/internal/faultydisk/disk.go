@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package faultydisk mounts file systems whose device can hang or flush slowly. It needs root, /dev/fuse, loop devices
-// and mkfs.ext4. A hang ends by itself, and the device fails when the process that serves it ends.
+// Package faultydisk mounts file systems whose device can hang. It needs root, /dev/fuse, loop devices and mkfs.ext4.
+// A hang ends by itself, and the device fails when the process that serves it ends.
 package faultydisk
 
 import (
@@ -27,12 +27,11 @@ const (
 	hangPoll  = 10 * time.Millisecond
 )
 
-// Disk is ext4 on a block device that can hang or flush slowly, so that the page cache and the journal behave as on a
-// real one. The device is a loop device over a FUSE file, whose content is in this process's memory.
+// Disk is ext4 on a block device that can hang, so that the page cache and the journal behave as on a real one.
+// The device is a loop device over a FUSE file, whose content is in this process's memory.
 type Disk struct {
 	fs.Inode
 	content   []byte
-	flushTime atomic.Int64 // as a time.Duration
 	hangsTill atomic.Int64 // Unix nanoseconds
 	server    *fuse.Server
 	Path      string // of the mounted file system
@@ -90,14 +89,8 @@ func (d *Disk) Close() error {
 // Hang makes all I/O wait. That ends by itself.
 func (d *Disk) Hang(span time.Duration) { d.hangsTill.Store(time.Now().Add(span).UnixNano()) }
 
-// SetFlushTime delays each cache flush.
-func (d *Disk) SetFlushTime(took time.Duration) { d.flushTime.Store(int64(took)) }
-
-// Heal ends a hang and the delay of flushes.
-func (d *Disk) Heal() {
-	d.Hang(0)
-	d.SetFlushTime(0)
-}
+// Heal ends a hang.
+func (d *Disk) Heal() { d.Hang(0) }
 
 func (d *Disk) awaitEndOfHang() {
 	for time.Now().UnixNano() < d.hangsTill.Load() {
@@ -133,7 +126,6 @@ func (d *Disk) Write(_ context.Context, _ fs.FileHandle, data []byte, off int64)
 // Fsync implements fs.NodeFsyncer. The loop device calls it for each cache flush.
 func (d *Disk) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	d.awaitEndOfHang()
-	time.Sleep(time.Duration(d.flushTime.Load()))
 	return 0
 }
 
