@@ -28,8 +28,6 @@ type (
 	Stray = view.Stray
 	// SetAside is a copy of records that have left a replica, and that the partition is not known to have.
 	SetAside = view.SetAside
-	// Usage is the load on the replicas of a Table.
-	Usage = view.Usage
 	// Ranked is the traffic or size of one partition.
 	Ranked = view.Ranked
 )

@@ -21,8 +21,6 @@ import (
 
 // Types of tiered storage, which the internal packages document.
 type (
-	// RemoteLog describes the records of a partition in the object store.
-	RemoteLog = view.RemoteLog
 	// RemoteReader says who reads remote records: see View.For.
 	RemoteReader = cache.Reader
 	// RemoteLimits are the sizes that shape a bucket.

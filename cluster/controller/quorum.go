@@ -10,13 +10,6 @@ import (
 // VotersMax is the default of controller.quorum.size: one of three voters may fail.
 const VotersMax = 3
 
-// Quorum is QuorumOf for the default size.
-func Quorum(img *image.Image, self protocol.NodeID, now []uint64,
-	lost func(protocol.NodeID) bool, ready func(member uint64) bool,
-) (voters, learners []uint64) {
-	return QuorumOf(VotersMax, img, self, now, lost, ready)
-}
-
 // QuorumOf chooses the voters of the metadata quorum, given the current ones and the leader self. All other registered
 // nodes are learners. The number of voters is odd and at most size.
 //

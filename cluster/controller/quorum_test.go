@@ -36,7 +36,9 @@ func TestWhoVotes(t *testing.T) {
 			records = append(records, &image.BrokerRegistered{Node: id, Member: member, Fenced: slices.Contains(c.fenced, id)})
 		}
 		img, _ := image.Empty().Apply(2, records)
-		voters, learners := Quorum(img, 1, c.now, func(n protocol.NodeID) bool { return slices.Contains(c.lost, n) }, func(m uint64) bool { return !slices.Contains(c.unready, m) })
+		lost := func(n protocol.NodeID) bool { return slices.Contains(c.lost, n) }
+		ready := func(m uint64) bool { return !slices.Contains(c.unready, m) }
+		voters, learners := QuorumOf(VotersMax, img, 1, c.now, lost, ready)
 		if !slices.Equal(voters, c.wantVoters) || !slices.Equal(learners, c.wantLearners) {
 			t.Errorf("%s: voters %v, learners %v, want %v and %v", c.name, voters, learners, c.wantVoters, c.wantLearners)
 		}

@@ -107,13 +107,6 @@ func KafkaStreamsJars(ctx context.Context, dir string) (string, error) {
 	return fetchJars(ctx, dir, KafkaVersion, "kafka-streams-test-utils")
 }
 
-// KafkaTieredStorageJar is the jar with LocalTieredStorage, fetched below dir with Maven once.
-func KafkaTieredStorageJar(ctx context.Context, dir string) (string, error) {
-	jars, err := fetchMaven(ctx, filepath.Join(dir, "tiered-"+KafkaVersion),
-		"org.apache.kafka:kafka-storage:"+KafkaVersion+":test-fixtures")
-	return filepath.Join(jars, "kafka-storage-"+KafkaVersion+"-test-fixtures.jar"), err
-}
-
 func hasJar(dir, artifact string) bool {
 	found, _ := filepath.Glob(filepath.Join(dir, artifact+"-*.jar"))
 	return len(found) > 0
@@ -128,7 +121,7 @@ func fetchJars(ctx context.Context, dir, version string, artifacts ...string) (s
 	return fetchMaven(ctx, filepath.Join(dir, "lib-"+version), needed...)
 }
 
-// fetchMaven fetches artifacts, each as group:artifact:version[:classifier], and what they need into a directory,
+// fetchMaven fetches artifacts, each as group:artifact:version, and what they need into a directory,
 // unless the first of them is there. It returns the directory's absolute name.
 func fetchMaven(ctx context.Context, jars string, artifacts ...string) (string, error) {
 	jars, err := filepath.Abs(jars)
@@ -157,7 +150,7 @@ func fetchMaven(ctx context.Context, jars string, artifacts ...string) (string, 
 	for _, a := range artifacts {
 		part := strings.Split(a, ":")
 		pom.WriteString("<dependency>")
-		for i, tag := range []string{"groupId", "artifactId", "version", "classifier"}[:len(part)] {
+		for i, tag := range []string{"groupId", "artifactId", "version"} {
 			fmt.Fprintf(&pom, "<%s>%s</%[1]s>", tag, part[i])
 		}
 		pom.WriteString("</dependency>\n")

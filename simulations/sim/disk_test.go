@@ -161,10 +161,8 @@ func TestFailedSyncLosesItsPages(t *testing.T) {
 	file := create(t, f, "a", "old")
 	must(t, file.Sync())
 	must(t, f.SyncDir("."))
-	rule, err := ParseRule("sync a x1 eio")
-	must(t, err)
-	h.Disk.Inject(rule)
-	_, err = file.WriteAt([]byte("new"), 0)
+	h.Disk.Inject(&Rule{Op: OpSync, Pattern: "a", Times: 1, Effect: EIO})
+	_, err := file.WriteAt([]byte("new"), 0)
 	must(t, err)
 	if err := file.Sync(); !errors.Is(err, syscall.EIO) {
 		t.Fatalf("sync: %v", err)
@@ -211,29 +209,15 @@ func TestSpaceRunsOutInTheMiddleOfAWrite(t *testing.T) {
 }
 
 func TestRulesStrikeWhereTheySay(t *testing.T) {
-	for _, text := range []string{"sync *.log +3 x1 eio", "write data/t-0/*.log p0.25 short", "any * crash-before", "create a x2 enospc"} {
-		r, err := ParseRule(text)
-		must(t, err)
-		if r.String() != text {
-			t.Errorf("%q reads back as %q", text, r)
-		}
-	}
-	for _, text := range []string{"", "sync *", "sync * maybe", "shout * eio", "sync * 3 eio", "sync [ eio"} {
-		if _, err := ParseRule(text); err == nil {
-			t.Errorf("%q is no rule", text)
-		}
-	}
 	h, p, f := newTestDisk(t, 1)
 	file := create(t, f, "a.log", "")
-	rule, _ := ParseRule("write *.log +1 x1 short")
-	h.Disk.Inject(rule)
+	h.Disk.Inject(&Rule{Op: OpWrite, Pattern: "*.log", Skip: 1, Times: 1, Effect: Short})
 	for i, want := range []int{4, 2, 4} {
 		if n, _ := file.WriteAt([]byte("abcd"), int64(4*i)); n != want {
 			t.Errorf("write %d put %d bytes, want %d", i, n, want)
 		}
 	}
-	rule, _ = ParseRule("sync *.log crash-after")
-	h.Disk.Inject(rule)
+	h.Disk.Inject(&Rule{Op: OpSync, Pattern: "*.log", Effect: CrashAfter})
 	must(t, f.SyncDir("."))
 	if err := file.Sync(); !errors.Is(err, errDead) || !p.Dead() {
 		t.Errorf("sync: %v", err)

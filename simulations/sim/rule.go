@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -60,8 +59,7 @@ func (e Effect) String() string { return effectNames[e] }
 // Rule injects faults. It is matched against every operation of its kind whose path fits; the first Skip matches pass, the next Times
 // are struck (0: all that follow), each with Chance if that is set.
 //
-// The text form is "OP PATTERN [+SKIP] [xTIMES] [pCHANCE] EFFECT", as in "sync *.log +3 x1 eio". A pattern with a slash is matched
-// against the whole path below the disk's root, one without against the last element.
+// A pattern with a slash is matched against the whole path below the disk's root, one without against the last element.
 type Rule struct {
 	Op      Op
 	Pattern string
@@ -85,50 +83,6 @@ func (r *Rule) String() string {
 		out += " p" + strconv.FormatFloat(r.Chance, 'g', -1, 64)
 	}
 	return out + " " + r.Effect.String()
-}
-
-// ParseRule reads the text form.
-func ParseRule(text string) (*Rule, error) {
-	f := strings.Fields(text)
-	if len(f) < 3 {
-		return nil, fmt.Errorf("rule %q: want OP PATTERN [+SKIP] [xTIMES] [pCHANCE] EFFECT", text)
-	}
-	r := &Rule{Pattern: f[1]}
-	var err error
-	if r.Op, err = named[Op](f[0], opNames[:]); err != nil {
-		return nil, fmt.Errorf("rule %q: %w", text, err)
-	}
-	if r.Effect, err = named[Effect](f[len(f)-1], effectNames[:]); err != nil {
-		return nil, fmt.Errorf("rule %q: %w", text, err)
-	}
-	if _, err := path.Match(r.Pattern, ""); err != nil {
-		return nil, fmt.Errorf("rule %q: %w", text, err)
-	}
-	for _, w := range f[2 : len(f)-1] {
-		switch w[0] {
-		case '+':
-			r.Skip, err = strconv.Atoi(w[1:])
-		case 'x':
-			r.Times, err = strconv.Atoi(w[1:])
-		case 'p':
-			r.Chance, err = strconv.ParseFloat(w[1:], 64)
-		default:
-			err = errors.New("what is " + w + "?")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("rule %q: %w", text, err)
-		}
-	}
-	return r, nil
-}
-
-func named[T ~uint8](name string, names []string) (T, error) {
-	for i, n := range names {
-		if n == name {
-			return T(i), nil
-		}
-	}
-	return 0, fmt.Errorf("%q is none of %v", name, names)
 }
 
 // Inject adds a rule.

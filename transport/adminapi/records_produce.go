@@ -71,7 +71,7 @@ func (a recordsAPI) produce(ctx context.Context, c *caller, in *produceInput) (n
 			r.Partition = -1
 		}
 	}
-	return browse.WriteWith(ctx, c.Client, in.Name, records,
+	return browse.Write(ctx, c.Client, in.Name, records,
 		browse.WriteOptions{DryRun: in.DryRun, Atomic: in.Atomic != "false", OrPlain: in.Atomic == ""})
 }
 

@@ -30,8 +30,9 @@ type Cluster struct {
 	opened []*Adoption // Local, and dedicated controllers
 }
 
-// LookAll is Look for a cluster. nodes are those on this machine, at least one. reports are those of all nodes, or nil
-// if all are on this machine. The caller closes the Cluster, also after an error.
+// LookAll finds out what there is to adopt, and changes nothing. *Refused says why it cannot be adopted. nodes are
+// those on this machine, at least one. reports are those of all nodes, or nil if all are on this machine. The caller
+// closes the Cluster, also after an error.
 func LookAll(e env.Env, nodes []Config, reports []*Report) (c *Cluster, err error) {
 	c = &Cluster{}
 	if reports, err = c.open(e, nodes, reports); err != nil {

@@ -1,6 +1,6 @@
 // Package adopt converts an Apache Kafka broker's data into that of a troupe node, without copying old log segments.
 //
-// It finds out what there is and whether it can be taken (Look), and takes it (Adoption.Carry). What the metadata means is decided by cluster/kraft, what a log
+// It finds out what there is and whether it can be taken (LookAll), and takes it (Adoption.Carry). What the metadata means is decided by cluster/kraft, what a log
 // holds by partition and partition/storage.
 //
 // # What becomes of a file

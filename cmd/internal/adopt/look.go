@@ -66,15 +66,6 @@ type Adoption struct {
 	directory string // directory.id of that target
 }
 
-// Look finds out what there is to adopt, and changes nothing. *Refused says why it cannot be. The caller closes the Adoption, also after an error.
-func Look(e env.Env, c Config) (a *Adoption, err error) {
-	found, err := LookAll(e, []Config{c}, nil)
-	if len(found.opened) == 0 {
-		return &Adoption{}, err
-	}
-	return found.opened[0], err
-}
-
 // open locks the directories of a node and lists its logs. The caller closes the Adoption, also after an error.
 func open(e env.Env, c Config) (a *Adoption, err error) {
 	a = &Adoption{config: c, env: e}

@@ -39,22 +39,16 @@ type WrittenPartition struct {
 	Records   int   `json:"records"`
 }
 
-// WriteOptions are the options of WriteWith.
+// WriteOptions are the options of Write.
 type WriteOptions struct {
 	DryRun bool
 	// Atomic writes several records in a transaction. With OrPlain, they are written without one if it cannot begin.
 	Atomic, OrPlain bool
 }
 
-// Write checks all records against the topic and then, unless dry, produces them with acks=all. Partition -1 chooses by
-// key. It is not atomic: an error says how many records were acknowledged.
-func Write(ctx context.Context, c *admin.Client, topic string, records []*kgo.Record, dry bool) (Written, error) {
-	return WriteWith(ctx, c, topic, records, WriteOptions{DryRun: dry})
-}
-
-// WriteWith is Write with options.
-func WriteWith(ctx context.Context, c *admin.Client, topic string, records []*kgo.Record, o WriteOptions,
-) (Written, error) {
+// Write checks all records against the topic and then, except in a dry run, produces them with acks=all. Partition -1
+// chooses by key. Without a transaction, an error says how many records were acknowledged.
+func Write(ctx context.Context, c *admin.Client, topic string, records []*kgo.Record, o WriteOptions) (Written, error) {
 	options, err := validate(ctx, c, topic, records)
 	if err != nil {
 		return Written{}, err
