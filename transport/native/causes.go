@@ -16,7 +16,7 @@ var (
 	errPlaintextPort = foreign("this port does not use TLS: remove Config.TLS, or use a TLS listener")
 	errPeerPort      = foreign("this port is for brokers: use the address of a Kafka listener")
 	errKafkaOnly     = permanent(peer.EndedVersion, "this listener has no native protocol: it is Apache Kafka, "+
-		"or an older troupe", protocol.UnsupportedVersion)
+		"or troupe before 0.5.0", protocol.UnsupportedVersion)
 )
 
 func foreign(reason string) error { return &peer.EndError{End: peer.EndedForeign, Reason: reason} }

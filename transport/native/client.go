@@ -136,7 +136,7 @@ func join(c Config, ready func(), fail func(error)) (*Client, error) {
 		return &follower{Client: out,
 			rack: c.Rack, ready: ready, addresses: map[protocol.NodeID]string{}, onConnection: c.OnConnection,
 			fail: fail, bootstrap: newBootstrap(c.Addresses), warnings: warnings{},
-			named: c.ClientID != "", authenticates: c.SASL != nil,
+			authenticates: c.SASL != nil,
 		}
 	}})
 	if err == nil {

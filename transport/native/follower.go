@@ -40,7 +40,6 @@ type follower struct {
 	outage       outage
 	warnings     warnings
 
-	named         bool // there is a client ID, and no warning yet that a broker ignores it
 	authenticates bool // with SASL
 	refresh       bool // ask for all routes: the groups of a new token may see other topics
 }
@@ -96,10 +95,6 @@ func (f *follower) changed(ctx *actors.Context, m *peer.Changed) {
 }
 
 func (f *follower) connected(ctx *actors.Context, m *peer.Changed) {
-	if f.named && !slices.Contains(m.Peer.Features, peer.ClientIDFeature) {
-		f.named = false
-		ctx.Logger().Warn("the broker is too old to use the client ID for quotas and logs", "broker", m.Node)
-	}
 	if f.outage.end() {
 		ctx.Logger().Info("connected to the cluster again", "broker", m.Node)
 		f.notify(nil)

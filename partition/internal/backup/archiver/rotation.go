@@ -27,8 +27,7 @@ func (a *attempt) chooseKey() error {
 	a.rotation = ""
 	for _, id := range a.keys.IDs() {
 		i := slices.IndexFunc(a.nodes, func(node protocol.NodeID) bool {
-			has := a.responses[node].Keys
-			return has != nil && !slices.Contains(has, id) // an earlier release does not list its keys
+			return !slices.Contains(a.responses[node].Keys, id)
 		})
 		if i < 0 {
 			a.key = id
