@@ -372,8 +372,8 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 	case k != &workerKey && b.hasLiterally(e, placeholder):
 		return e.Key + " contains ${NAME} or $(NAME), which is used literally; for a variable, write ${env:NAME} " +
 			"and set config.providers=env"
-	case b.securityWarning(e, k) != "":
-		return b.securityWarning(e, k)
+	case k != &workerKey && b.hasLiterally(e, providerReference):
+		return e.Key + " contains ${NAME:...}, which is used literally because NAME is not in " + Providers
 	case k == &providerKey, k == &workerKey && b.Bool("connect.enable"):
 		return ""
 	case k == &workerKey:

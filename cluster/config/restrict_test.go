@@ -208,6 +208,8 @@ func TestANodeThatWouldBeAnotherDoesNotStart(t *testing.T) {
 		{"a certificate for nodes in plaintext", []string{"peer.listeners", "a:1", "listener.name.peer.ssl.keystore.location", "x"}, "only when http.security.protocol or peer.security.protocol is SSL"},
 		{"two listeners of one name", []string{"peer.listeners", "a:1", "peer.security.protocol", "SSL", "listeners", "PEER://:1", "listener.security.protocol.map", "PEER:SSL"}, "The name PEER is used"},
 		{"a certificate for a listener that there is not", []string{"listeners", "CLIENT://:1", "listener.security.protocol.map", "CLIENT:SSL", "listener.name.cleint.ssl.keystore.location", "x"}, "no listener CLEINT"},
+		{"Kerberos for an unknown listener", []string{"listener.name.gone.sasl.kerberos.service.name", "kafka"},
+			"no listener GONE"},
 		{"a listener that there is not", []string{"listeners", "CLIENT://:1", "listener.security.protocol.map", "CLIENT:SASL_PLAINTEXT", "listener.name.cleint.sasl.enabled.mechanisms", "SCRAM-SHA-512"}, "no listener CLEINT"},
 		{"one of other nodes", []string{"listeners", "CLIENT://:1", "listener.security.protocol.map", "CLIENT:SASL_PLAINTEXT,X:PLAINTEXT", "listener.name.x.connections.max.reauth.ms", "5"}, ""},
 	} {

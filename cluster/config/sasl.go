@@ -1,7 +1,6 @@
 package config
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -61,28 +60,12 @@ func forOneListener(name string, k *Key) error {
 	return nil
 }
 
-// harmlessWithoutListener matches the settings that release 3284c55b accepted for a listener that does not exist.
-var harmlessWithoutListener = regexp.MustCompile(
-	`^sasl\.(kerberos|oauthbearer\.(jwks\.endpoint\.(refresh|retry)|clock|allow|scope))\.`)
-
-// securityWarning is warning for the security settings that are accepted although they may be mistakes.
-func (b *Broker) securityWarning(e protocol.ConfigEntry, k *Key) string {
-	listener, _, one := cutListener(e.Key)
-	switch {
-	case one && forSingle(k) && !b.named(listener):
-		return e.Key + " has no effect: there is no listener " + strings.ToUpper(listener)
-	case k != &workerKey && b.hasLiterally(e, providerReference):
-		return e.Key + " contains ${NAME:...}, which is used literally because NAME is not in " + Providers
-	}
-	return ""
-}
-
 // checkListenerNames refuses what was set for a listener that there is not, of what is kept for single ones.
 func (b *Broker) checkListenerNames() error {
 	for _, e := range b.values.Static {
 		k, ok := BrokerKey(e.Key)
 		listener, _, one := cutListener(e.Key)
-		if ok && one && forSingle(k) && !b.named(listener) && !harmlessWithoutListener.MatchString(k.Name) {
+		if ok && one && forSingle(k) && !b.named(listener) {
 			return unhonoured(e.Key, e.Key+" would have no effect: listeners and listener.security.protocol.map define no listener "+strings.ToUpper(listener)+"; http and peer count as listeners only when http.security.protocol or peer.security.protocol is SSL")
 		}
 	}

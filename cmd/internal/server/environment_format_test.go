@@ -82,8 +82,6 @@ func TestDoubtfulVariablesStartWithAWarning(t *testing.T) {
 		"KAFKA_BROKER_RACK=a|KAFKA_broker_rack=b": "both set broker.rack",
 		"KAFKA_SSL_KEY_PASSWORD=x${a:b}y":         "used literally",
 
-		"KAFKA_LISTENER_NAME_GONE_SASL_KERBEROS_SERVICE_NAME=kafka": "no listener GONE",
-
 		"KAFKA_LISTENERS=A_B://:0|" + protocolMap + "A_B:SSL|KAFKA_LISTENER_NAME_A_B_SSL_CLIENT_AUTH=none": "A__B",
 	} {
 		b, said := readVariables(strings.Split(variables, "|")...)
