@@ -41,14 +41,7 @@ func hosting(self protocol.NodeID, static []protocol.ConfigEntry, from, to *imag
 		slices.Contains(d.BrokerConfigs, image.SecretTopicsResource) {
 		to.EachTopic(func(t *image.Topic) bool { h.reconfigured(t); return true })
 	}
-	slices.SortFunc(h.out.Host, func(a, b protocol.HostedPartition) int {
-		if a.Partition.Less(b.Partition) {
-			return -1
-		} else if b.Partition.Less(a.Partition) {
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(h.out.Host, func(a, b protocol.HostedPartition) int { return a.Partition.Compare(b.Partition) })
 	h.out.Host = slices.CompactFunc(h.out.Host, func(a, b protocol.HostedPartition) bool { return a.Partition == b.Partition })
 	return h.out
 }

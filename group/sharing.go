@@ -280,12 +280,7 @@ func (s *sharing) inOrder(which func(*sharePart) bool) (out []*sharePart) {
 			out = append(out, p)
 		}
 	}
-	slices.SortFunc(out, func(a, b *sharePart) int {
-		if a.tp.Less(b.tp) {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(out, func(a, b *sharePart) int { return a.tp.Compare(b.tp) })
 	return out
 }
 

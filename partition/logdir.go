@@ -219,12 +219,7 @@ func (d *logDir) sorted() []*foundLog {
 	for _, f := range d.found {
 		out = append(out, f)
 	}
-	slices.SortFunc(out, func(a, b *foundLog) int {
-		if a.tp.Less(b.tp) {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(out, func(a, b *foundLog) int { return a.tp.Compare(b.tp) })
 	return out
 }
 

@@ -133,12 +133,7 @@ func (h *Host) forwardToReviewer(ctx *actors.Context, m *SetAsideRequest) {
 			m.retiring = append(m.retiring, SetAside{Dir: p.dir.name, Partition: p.tp})
 		}
 	}
-	slices.SortFunc(m.retiring, func(a, b SetAside) int {
-		if a.Partition.Less(b.Partition) {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(m.retiring, func(a, b SetAside) int { return a.Partition.Compare(b.Partition) })
 	ctx.Send(h.reviewer, m)
 }
 

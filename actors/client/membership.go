@@ -3,7 +3,6 @@ package client
 import (
 	"encoding/binary"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -168,7 +167,7 @@ func (c *consumer) setTarget(rows []protocol.TopicPartitions) {
 			c.target = append(c.target, protocol.TopicPartition{Topic: row.Topic, Partition: p})
 		}
 	}
-	sort.Slice(c.target, func(i, j int) bool { return c.target[i].Less(c.target[j]) })
+	slices.SortFunc(c.target, protocol.TopicPartition.Compare)
 }
 
 // reconcile goes from what is owned to what shall be.
@@ -177,7 +176,7 @@ func (c *consumer) reconcile(ctx *actors.Context) {
 		return
 	}
 	for _, o := range slices.Clone(c.owned) {
-		if _, stays := slices.BinarySearchFunc(c.target, o.tp, compare); !stays {
+		if _, stays := slices.BinarySearchFunc(c.target, o.tp, protocol.TopicPartition.Compare); !stays {
 			c.revoke(ctx, o)
 		}
 	}
@@ -189,19 +188,10 @@ func (c *consumer) reconcile(ctx *actors.Context) {
 	c.locate(ctx)
 }
 
-// compare orders partitions.
-func compare(a, b protocol.TopicPartition) int {
-	switch {
-	case a.Less(b):
-		return -1
-	case b.Less(a):
-		return 1
-	}
-	return 0
-}
-
 func (c *consumer) at(tp protocol.TopicPartition) (int, bool) {
-	return slices.BinarySearchFunc(c.owned, tp, func(o *owned, tp protocol.TopicPartition) int { return compare(o.tp, tp) })
+	return slices.BinarySearchFunc(c.owned, tp, func(o *owned, tp protocol.TopicPartition) int {
+		return o.tp.Compare(tp)
+	})
 }
 
 func (c *consumer) find(tp protocol.TopicPartition) *owned {

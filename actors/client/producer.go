@@ -482,7 +482,7 @@ func (p *producer) refuseAll(ctx *actors.Context, f protocol.Fault) {
 	for _, q := range p.queues {
 		all = append(all, q)
 	}
-	slices.SortFunc(all, func(a, b *queue) int { return compare(a.tp, b.tp) })
+	slices.SortFunc(all, func(a, b *queue) int { return a.tp.Compare(b.tp) })
 	for _, q := range all {
 		q.sent = len(q.records)
 		for _, r := range q.records {

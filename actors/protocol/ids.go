@@ -1,6 +1,8 @@
 package protocol
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/base64"
 	"strconv"
 	"strings"
@@ -59,6 +61,11 @@ func (tp TopicPartition) Less(o TopicPartition) bool {
 		return string(tp.Topic[:]) < string(o.Topic[:])
 	}
 	return tp.Partition < o.Partition
+}
+
+// Compare is the order of Less, for sorting and searching.
+func (tp TopicPartition) Compare(o TopicPartition) int {
+	return cmp.Or(bytes.Compare(tp.Topic[:], o.Topic[:]), cmp.Compare(tp.Partition, o.Partition))
 }
 
 // NodeID is Kafka's broker id.

@@ -55,9 +55,7 @@ func (d *Delta) normalize() {
 	if len(d.TopicsDeleted) > 0 {
 		d.forgetDeleted()
 	}
-	slices.SortFunc(d.Partitions, func(a, b protocol.TopicPartition) int {
-		return cmp.Or(compareIDs(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	slices.SortFunc(d.Partitions, protocol.TopicPartition.Compare)
 	d.Partitions = slices.Compact(d.Partitions)
 	for _, ids := range []*[]protocol.TopicID{&d.TopicsCreated, &d.TopicsGone, &d.TopicConfigs} {
 		slices.SortFunc(*ids, compareIDs)

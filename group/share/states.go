@@ -131,15 +131,7 @@ func (g *Group) describeStates(m *protocol.DescribeShares, out *step.Out) {
 
 // partitions are those of which something is stored, in order.
 func (g *Group) partitions() []protocol.TopicPartition {
-	return slices.SortedFunc(maps.Keys(g.states), func(a, b protocol.TopicPartition) int {
-		switch {
-		case a.Less(b):
-			return -1
-		case a == b:
-			return 0
-		}
-		return 1
-	})
+	return slices.SortedFunc(maps.Keys(g.states), protocol.TopicPartition.Compare)
 }
 
 // alter moves where the group begins, or forgets topics. Nothing may be under way beside it. Source: GroupCoordinatorService.alterShareGroupOffsets,

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -340,9 +339,7 @@ func inOrder(rows []protocol.TopicPartitions) (out []protocol.TopicPartition) {
 			out = append(out, protocol.TopicPartition{Topic: row.Topic, Partition: p})
 		}
 	}
-	slices.SortFunc(out, func(a, b protocol.TopicPartition) int {
-		return cmp.Or(compareTopics(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	slices.SortFunc(out, protocol.TopicPartition.Compare)
 	return slices.Compact(out)
 }
 

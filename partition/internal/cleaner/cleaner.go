@@ -447,12 +447,7 @@ func (d *cleanerDir) save(table *view.Table) error {
 		}
 		entries = append(entries, format.PartitionOffset{Partition: tp, Offset: offset})
 	}
-	slices.SortFunc(entries, func(a, b format.PartitionOffset) int {
-		if a.Partition.Less(b.Partition) {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(entries, func(a, b format.PartitionOffset) int { return a.Partition.Compare(b.Partition) })
 	return storage.WriteOffsets(d.fs, storage.CleanerOffsetsName, entries)
 }
 

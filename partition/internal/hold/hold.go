@@ -146,18 +146,8 @@ func (h *Holds) Active(now int64) (all []protocol.RetentionHold) {
 	for tp, m := range h.tombstones {
 		add(tp, queue{m})
 	}
-	slices.SortFunc(all, func(a, b protocol.RetentionHold) int { return compare(a.Partition, b.Partition) })
+	slices.SortFunc(all, func(a, b protocol.RetentionHold) int { return a.Partition.Compare(b.Partition) })
 	return all
-}
-
-func compare(a, b protocol.TopicPartition) int {
-	switch {
-	case a.Less(b):
-		return -1
-	case b.Less(a):
-		return 1
-	}
-	return 0
 }
 
 // Prune forgets the tables that topics no longer have, and the partitions that are not hosted here.

@@ -29,7 +29,7 @@ func (h *Holds) Save(before int64) []byte {
 	if all == nil {
 		return nil
 	}
-	slices.SortFunc(all, func(a, b saved) int { return compare(a.partition(), b.partition()) })
+	slices.SortFunc(all, func(a, b saved) int { return a.partition().Compare(b.partition()) })
 	content, _ := json.Marshal(all) // it cannot fail
 	return content
 }

@@ -49,22 +49,12 @@ func (p *puller) parkIdle(s *stream) {
 		}
 		f.idle = len(f.unsettled) > 0
 	}
-	for _, tp := range slices.SortedFunc(maps.Keys(stuck), comparePartitions) {
+	for _, tp := range slices.SortedFunc(maps.Keys(stuck), protocol.TopicPartition.Compare) {
 		if !starved || s.parkedBytes >= parkedWindows*s.window.UnsettledMax() {
 			return
 		}
 		s.park(stuck[tp])
 	}
-}
-
-func comparePartitions(a, b protocol.TopicPartition) int {
-	switch {
-	case a.Less(b):
-		return -1
-	case b.Less(a):
-		return 1
-	}
-	return 0
 }
 
 func (s *stream) park(f *followed) {

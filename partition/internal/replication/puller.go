@@ -380,7 +380,7 @@ func (p *puller) all(node protocol.NodeID) (out []protocol.PullPosition, progres
 			out = append(out, f.at)
 		}
 	}
-	slices.SortFunc(out, func(a, b protocol.PullPosition) int { return comparePartitions(a.Partition, b.Partition) })
+	slices.SortFunc(out, func(a, b protocol.PullPosition) int { return a.Partition.Compare(b.Partition) })
 	for i := range out {
 		if has := p.followed[out[i].Partition].has; has != nil {
 			progress = append(progress, *has)

@@ -122,15 +122,7 @@ func NewIndex(h *History) *Index {
 			p.FinishedCommitted = true
 		}
 	}
-	slices.SortFunc(x.Partitions, func(a, b *Partition) int {
-		switch {
-		case a.Key.Less(b.Key):
-			return -1
-		case b.Key.Less(a.Key):
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(x.Partitions, func(a, b *Partition) int { return a.Key.Compare(b.Key) })
 	for _, p := range x.Partitions {
 		p.build(x)
 		p.removed = removedBefore(p)

@@ -159,7 +159,7 @@ func (a *attempt) resolve(done func(error)) {
 		slices.Sort(a.omitted.Excluded)
 		a.omitted.Excluded = slices.Compact(a.omitted.Excluded)
 		slices.SortFunc(a.logs, func(x, y *points.Log) int {
-			return tiering.ComparePartitions(x.Partition, y.Partition)
+			return x.Partition.Compare(y.Partition)
 		})
 		if a.outcome == resolving {
 			a.makePoint()

@@ -23,7 +23,7 @@ type job struct {
 func (a *agent) maintain(p *plan, then func(error)) {
 	var jobs []job
 	a.root.Offload(func() error {
-		for _, tp := range slices.SortedFunc(maps.Keys(a.drafts), tiering.ComparePartitions) {
+		for _, tp := range slices.SortedFunc(maps.Keys(a.drafts), protocol.TopicPartition.Compare) {
 			for d := a.drafts[tp]; d != nil && d.log != nil && len(jobs) < jobsMax; d = d.next {
 				if w := a.nextWork(d.log, p.now); w.Kind != tiering.NoWork {
 					jobs = append(jobs, job{d, w})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
-	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
@@ -68,7 +67,7 @@ func (m *marked) copied() bool { return m.handle.TopicName != protocol.Transacti
 func leads(v *view.View) bool { return v.Err == protocol.None && v.Leader && !v.Replaced }
 
 func (s *session) partitions() []protocol.TopicPartition {
-	return slices.SortedFunc(maps.Keys(s.marked), tiering.ComparePartitions)
+	return slices.SortedFunc(maps.Keys(s.marked), protocol.TopicPartition.Compare)
 }
 
 // observe takes a mark, unless it is -1, and notes changes of leadership.

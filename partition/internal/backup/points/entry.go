@@ -113,7 +113,7 @@ func (c *Catalog) Log(tp protocol.TopicPartition) *Log { return c.logs[tp] }
 // Logs returns all of them, ordered by partition.
 func (c *Catalog) Logs() []*Log {
 	return slices.SortedFunc(maps.Values(c.logs), func(a, b *Log) int {
-		return tiering.ComparePartitions(a.Partition, b.Partition)
+		return a.Partition.Compare(b.Partition)
 	})
 }
 

@@ -64,7 +64,7 @@ func (s *Suspects) List() []Suspect {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.SortedFunc(maps.Keys(s.all), func(a, b Suspect) int {
-		return cmp.Or(tiering.ComparePartitions(a.Partition, b.Partition), cmp.Compare(a.Base, b.Base),
+		return cmp.Or(a.Partition.Compare(b.Partition), cmp.Compare(a.Base, b.Base),
 			cmp.Compare(a.Object, b.Object))
 	})
 }

@@ -66,19 +66,8 @@ func (c *Catalog) Heads() []*Head { return sortedHeads(c.heads) }
 
 func sortedHeads(heads map[protocol.TopicPartition]*Head) []*Head {
 	return slices.SortedFunc(maps.Values(heads), func(a, b *Head) int {
-		return ComparePartitions(a.Partition, b.Partition)
+		return a.Partition.Compare(b.Partition)
 	})
-}
-
-// ComparePartitions orders partitions by topic ID and number.
-func ComparePartitions(a, b protocol.TopicPartition) int {
-	switch {
-	case a == b:
-		return 0
-	case a.Less(b):
-		return -1
-	}
-	return 1
 }
 
 // Writer is the name under which one actor of a node takes tickets.

@@ -69,7 +69,7 @@ func (a *auditor) round() {
 	}
 	n := min(len(a.queue), headsAudited)
 	todo := slices.Concat(a.queue[:n], slices.Collect(maps.Keys(a.suspects)))
-	slices.SortFunc(todo, tiering.ComparePartitions)
+	slices.SortFunc(todo, protocol.TopicPartition.Compare)
 	todo = slices.Compact(todo)
 	bucket.Each(len(todo), 1, func(i int, done func(error)) {
 		a.audit(todo[i], c.Head(todo[i]), state.Read, done)
