@@ -106,10 +106,6 @@ var (
 		_, err := parsePrincipals(v.text)
 		return err == nil
 	}}
-	principal = Valid{Rule: "type:name", ok: func(v value) bool {
-		names, err := parsePrincipals(v.text)
-		return err == nil && len(names) == 1
-	}}
 	webAddress = Valid{Rule: "a URL that begins with http:// or https://", ok: func(v value) bool {
 		u, err := url.Parse(v.text)
 		return v.text == "" || err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")

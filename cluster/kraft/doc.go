@@ -1,6 +1,6 @@
 // Package kraft reads the metadata of an Apache Kafka cluster in KRaft mode, and converts it to troupe's.
 //
-// It decides what the records of Kafka's metadata log come to (State) and what of that a new cluster begins with (State.Move). It does not decide whether
+// It decides what the records of Kafka's metadata log come to (State) and what of that a new cluster begins with (MoveCluster). It does not decide whether
 // a topic, a setting or a rule is valid: what Kafka has is put to cluster/controller like the request of a client, and what that refuses is left behind, with
 // the reason; only no ACL is. Where the files are and what becomes of records is cmd/internal/adopt's.
 //

@@ -73,9 +73,15 @@ func self(node protocol.NodeID) *protocol.Registration {
 	return &protocol.Registration{Node: node, Member: 7, Level: image.SupportedLevel(false)}
 }
 
+// moveAlone moves the state to node 1, which has a log of every partition.
+func moveAlone(s *State) (*Moved, error) {
+	anyLog := func(protocol.NodeID, protocol.TopicPartition) *Log { return &Log{} }
+	return s.MoveCluster("cluster", []*protocol.Registration{self(1)}, anyLog, controller.Now{})
+}
+
 func TestMovesWhatKafkaWrote(t *testing.T) {
 	s := replayed(t)
-	m, err := s.Move("cluster", self(1), controller.Now{})
+	m, err := moveAlone(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +110,7 @@ func TestMovesWhatKafka3Wrote(t *testing.T) {
 		migrated      bool
 	}{{"3.3.2", 11, 0, false}, {"3.9.2", 11, 3, false}, {"3.9.2-migrated", 13, 3, true}} {
 		s := stateOf(t, batches(t, "metadata-"+c.release+".log"))
-		m, err := s.Move("cluster", self(1), controller.Now{})
+		m, err := moveAlone(s)
 		if err != nil {
 			t.Fatal(c.release, err)
 		}
@@ -131,7 +137,7 @@ func TestSecretsThatStayBehindAreNotShown(t *testing.T) {
 		"listener.name.a.ssl.keystore.password": "geheim", "listener.name.a.plain.sasl.jaas.config": "geheim", "plugin.token": "geheim", "ssl.client.auth": "required",
 		"sasl.oauthbearer.jwks.endpoint.url": "https://me:geheim@keys.example/",
 	}
-	m, err := s.Move("cluster", self(1), controller.Now{})
+	m, err := moveAlone(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +153,7 @@ func TestNoACLStaysBehind(t *testing.T) {
 		Resource: protocol.ACLToken, Name: "t", Pattern: protocol.ACLLiteral, Principal: "User:a", Host: "pay.example", Operation: protocol.ACLDescribe, Permission: protocol.ACLAllow,
 	}
 	s.acls[[16]byte{1}] = rule
-	m, err := s.Move("cluster", self(1), controller.Now{})
+	m, err := moveAlone(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +163,7 @@ func TestNoACLStaysBehind(t *testing.T) {
 	}
 	rule.Name, rule.Permission = strings.Repeat("t", 5000), protocol.ACLDeny
 	s.acls[[16]byte{1}] = rule
-	if _, err := s.Move("cluster", self(1), controller.Now{}); err == nil {
+	if _, err := moveAlone(s); err == nil {
 		t.Error("it goes on without a rule that denies")
 	}
 }
@@ -169,12 +175,9 @@ func TestTheNewBoundsOfTimestampsOverruleTheOld(t *testing.T) {
 	}
 }
 
-func TestOnlyOneNodeMoves(t *testing.T) {
+func TestWhatCannotMoveIsRefused(t *testing.T) {
 	for want, change := range map[string]func(*State){
 		"migrating from ZooKeeper": func(s *State) { s.Migrating = true },
-		"has 3 controllers":        func(s *State) { s.Voters = []protocol.NodeID{1, 2, 3} },
-		"other brokers (2)":        func(s *State) { s.Brokers[2] = true },
-		"never registered":         func(s *State) { delete(s.Brokers, 1) },
 		"has no complete replica of partition": func(s *State) {
 			for _, topic := range s.Topics {
 				topic.Partitions[0].Complete = []protocol.NodeID{2}
@@ -192,7 +195,7 @@ func TestOnlyOneNodeMoves(t *testing.T) {
 	} {
 		s := replayed(t)
 		change(s)
-		if _, err := s.Move("cluster", self(1), controller.Now{}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := moveAlone(s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
@@ -297,7 +300,7 @@ func FuzzMove(f *testing.F) {
 			}
 		}
 		if s.record(last) == nil {
-			_, _ = s.Move("cluster", self(1), controller.Now{})
+			_, _ = moveAlone(s)
 		}
 	})
 }

@@ -27,18 +27,9 @@ type Moved struct {
 	Placements map[protocol.TopicPartition]*Placement
 }
 
-// Move makes the state that of a new cluster with one node, self, whose registration only has Node, Member, Build and Level. It is as that node would have left
-// it: with all partitions, led by it. An error says why this cannot be.
-func (s *State) Move(cluster string, self *protocol.Registration, now controller.Now) (*Moved, error) {
-	if err := s.single(self.Node); err != nil {
-		return nil, err
-	}
-	anyLog := func(protocol.NodeID, protocol.TopicPartition) *Log { return &Log{} }
-	return s.MoveCluster(cluster, []*protocol.Registration{self}, anyLog, now)
-}
-
-// MoveCluster is Move for all registered brokers, of which there is at least one. Equal arguments give equal results,
-// so each node can compute the result for itself. The error may be a *ReplicaError.
+// MoveCluster converts the state into that of a new cluster of all registered brokers, of which there is at least one.
+// Their registrations need only Node, Member, Build and Level. Equal arguments give equal results, so each node can
+// compute the result for itself. The error may be a *ReplicaError.
 func (s *State) MoveCluster(cluster string, brokers []*protocol.Registration, logs Logs, now controller.Now,
 ) (*Moved, error) {
 	if s.Migrating {
@@ -78,28 +69,6 @@ func (s *State) MoveCluster(cluster string, brokers []*protocol.Registration, lo
 
 // ErrMigrating is the error for State.Migrating.
 var ErrMigrating = errors.New("the cluster is migrating from ZooKeeper to KRaft: finish the migration first")
-
-// single is why the cluster is none of one node.
-func (s *State) single(node protocol.NodeID) error {
-	var others []string
-	for id := range s.Brokers {
-		if id != node {
-			others = append(others, fmt.Sprint(id))
-		}
-	}
-	slices.Sort(others)
-	switch {
-	case s.Migrating:
-		return ErrMigrating
-	case len(s.Voters) > 1:
-		return fmt.Errorf("the cluster has %d controllers, but only a single-node cluster can be adopted", len(s.Voters))
-	case len(others) > 0:
-		return fmt.Errorf("the cluster has other brokers (%s), but only a single-node cluster can be adopted; remove decommissioned brokers with kafka-cluster.sh unregister", strings.Join(others, ", "))
-	case !s.Brokers[node]:
-		return fmt.Errorf("broker %d never registered: there is nothing to adopt", node)
-	}
-	return nil
-}
 
 // founding are the first records. Features keep the levels that Kafka's cluster had finalised, as far as there are such levels here.
 func (s *State) founding(cluster string, brokers []*protocol.Registration) []image.Record {

@@ -62,7 +62,7 @@ type Registration struct {
 type Topic struct {
 	Name string
 	ID   protocol.TopicID
-	// Partitions by number. They are 0, 1 and so on unless something is wrong, which Move finds.
+	// Partitions by number. They are 0, 1 and so on unless something is wrong, which MoveCluster finds.
 	Partitions map[int32]*Partition
 }
 

@@ -153,7 +153,7 @@ func TestWiderPartitionsAreBalanced(t *testing.T) {
 			for i := from; i < min(from+atOnce, count); i++ {
 				some = append(some, int32(i))
 			}
-			Widen(wide, some, factor, nodes(n))
+			(*Budget)(nil).Widen(wide, some, factor, nodes(n))
 		}
 		leaders, has := map[protocol.NodeID]int{}, map[protocol.NodeID]int{}
 		for _, p := range wide.Replicas {

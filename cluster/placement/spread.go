@@ -84,11 +84,6 @@ type Moved struct {
 
 // Fill gives some nodes their share by few moves, in place, of at most so many partitions, each of which free says to be movable: as Spread does, but nothing goes
 // from one of the others to another. Lead comes when there is nothing left to move.
-func Fill(topics []Topic, nodes []Node, to []protocol.NodeID, most int, free [][]bool) (out []Moved) {
-	return (*Budget)(nil).Fill(topics, nodes, to, most, free)
-}
-
-// Fill is the function Fill within the budget.
 func (b *Budget) Fill(topics []Topic, nodes []Node, to []protocol.NodeID, most int, free [][]bool) (out []Moved) {
 	m := newMover(topics, nodes, b)
 	for i, t := range topics {
@@ -272,9 +267,7 @@ func (m *mover) shift(t Topic, heirs []protocol.NodeID, may func(number int) boo
 
 // Resize gives the partitions of topics another number of replicas, in place: more on the nodes that have the least; fewer by taking away those on nodes that are
 // not named, then those that share a rack, then those of the nodes that have most, but never the preferred leader. There must be as many nodes as replicas.
-func Resize(topics []Topic, factor int, nodes []Node) { (*Budget)(nil).Resize(topics, factor, nodes) }
-
-// Resize is the function Resize within the budget. A partition that fits on too few nodes gets fewer replicas.
+// A partition that fits on too few nodes within the budget gets fewer replicas.
 func (b *Budget) Resize(topics []Topic, factor int, nodes []Node) {
 	m := newMover(topics, nodes, b)
 	for _, t := range topics {
@@ -290,11 +283,6 @@ func (b *Budget) Resize(topics []Topic, factor int, nodes []Node) {
 
 // Widen gives some partitions of a topic more replicas, in place, on the nodes that have the least of it. Those that are there stay. The preferred leader may
 // be another one, as partitions that were made on one node all have that.
-func Widen(t Topic, partitions []int32, factor int, nodes []Node) {
-	(*Budget)(nil).Widen(t, partitions, factor, nodes)
-}
-
-// Widen is the function Widen within the budget.
 func (b *Budget) Widen(t Topic, partitions []int32, factor int, nodes []Node) {
 	m := newMover([]Topic{t}, nodes, b)
 	m.begin(t)

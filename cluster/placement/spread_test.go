@@ -174,7 +174,7 @@ func TestMoreAndFewerReplicasAreEven(t *testing.T) {
 		all := nodes(rapid.IntRange(1, 7).Draw(t, "nodes"))
 		before := drawCluster(t, len(all))
 		after, factor := cloned(before), rapid.IntRange(1, len(all)).Draw(t, "rf after")
-		Resize(after, factor, all)
+		(*Budget)(nil).Resize(after, factor, all)
 		for i := range after {
 			for p, replicas := range after[i].Replicas {
 				had := before[i].Replicas[p]
@@ -202,7 +202,7 @@ func TestNodesThatJoinAreFilled(t *testing.T) {
 		topics[0].Replicas = Place(Request{Topic: topics[0].ID, Count: c.partitions, ReplicationFactor: c.factor, Nodes: old})
 		moves := 0
 		for {
-			moved := Fill(topics, all, joined, 2, free)
+			moved := (*Budget)(nil).Fill(topics, all, joined, 2, free)
 			if len(moved) > 2 {
 				t.Fatalf("%+v: %d move at a time", c, len(moved))
 			}

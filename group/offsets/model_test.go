@@ -3,7 +3,6 @@ package offsets
 import (
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -298,7 +297,7 @@ func (p *player) finish() {
 	var out step.Out
 	p.s.DeleteAll(&out)
 	p.append(out.Records, protocol.NoProducerID)
-	if !p.s.Empty() || len(p.s.unstable) != 0 || len(p.s.committed.topics) != 0 || !reflect.DeepEqual(p.s.Producers(), []protocol.ProducerID{}) {
+	if !p.s.Empty() || len(p.s.unstable) != 0 || len(p.s.committed.topics) != 0 || len(p.s.pending) != 0 {
 		p.t.Fatalf("left: %+v", p.s)
 	}
 }

@@ -133,15 +133,6 @@ func (s *State) mark(at place, by int32) {
 	s.unstable[at] = n
 }
 
-// Producers are the open transactions with offsets of this group, in no order.
-func (s *State) Producers() []protocol.ProducerID {
-	out := make([]protocol.ProducerID, 0, len(s.pending))
-	for id := range s.pending {
-		out = append(out, id)
-	}
-	return out
-}
-
 // metadataShort is the length in bytes up to which metadata leaves an answer in proportion to its question.
 const metadataShort = 100
 

@@ -96,9 +96,6 @@ func exists(m *image.Image, p protocol.NamedPartition) bool {
 	return ok
 }
 
-// Fenced reports that a partition knows a newer coordinator: this one has been replaced, and every command is answered NOT_COORDINATOR.
-func (t *Transaction) Fenced() bool { return t.fenced }
-
 // clockStepMax is how far the clock may go back, in milliseconds, before decisions follow it.
 const clockStepMax = 60_000
 

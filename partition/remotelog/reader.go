@@ -29,7 +29,6 @@ const keysListed = 1000
 type Reader struct {
 	store   Store
 	catalog *tiering.Catalog
-	cluster string
 	backups Backups // may be nil
 }
 
@@ -38,12 +37,9 @@ func Open(store Store) (*Reader, error) { return OpenCluster(store, Original) }
 
 // OpenCluster reads the catalog of one of the Clusters.
 func OpenCluster(store Store, name string) (*Reader, error) {
-	r := &Reader{store: storeOf(store, name), cluster: name}
+	r := &Reader{store: storeOf(store, name)}
 	return r, r.load()
 }
-
-// Cluster returns the name of the one that is read.
-func (r *Reader) Cluster() string { return r.cluster }
 
 // Backups opens the stores of backups.
 type Backups interface {

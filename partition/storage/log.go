@@ -234,9 +234,6 @@ func (l *Log) FlushedOffset() int64 { return max(l.flushed, l.start) }
 // Size is the bytes of all segments.
 func (l *Log) Size() int64 { return l.bytes }
 
-// Segments is the number of segment files.
-func (l *Log) Segments() int { return l.segments() }
-
 // Dir is the directory of the log.
 func (sh *shared) Dir() string { return sh.dir }
 

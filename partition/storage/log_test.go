@@ -239,7 +239,7 @@ func TestCleanRestartReadsOnlyTheEndsOfRolledSegments(t *testing.T) {
 		return 0, nil
 	}
 	r := x.reopen(o)
-	if !r.Clean || r.Batches > 0 || reads != x.l.Segments()-1 || len(r.Notes) > 0 {
+	if !r.Clean || r.Batches > 0 || reads != x.l.segments()-1 || len(r.Notes) > 0 {
 		t.Fatalf("a clean start read %d times: %+v", reads, r)
 	}
 	x.check()

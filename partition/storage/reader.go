@@ -61,9 +61,6 @@ func (v *View) Size() int64 { return v.bytes }
 // Epochs is the leader epoch history.
 func (v *View) Epochs() format.Epochs { return v.epochs }
 
-// EpochEnd is Epochs.End with the end of this view.
-func (v *View) EpochEnd(epoch int32) (int32, int64) { return v.epochs.End(epoch, v.end) }
-
 // Stale reports that the log was truncated since. Bytes read through a Span of a stale view may belong to what came after the
 // truncation; below the high watermark nothing is ever truncated (short of an unclean election), so readers bounded by it are safe.
 func (v *View) Stale() bool { return v.shared.truncations.Load() != v.truncations }

@@ -97,10 +97,7 @@ func (s *ObjectServer) Config(prefix string) objectstore.Config {
 	}
 }
 
-// Process returns the server's process, or nil while it is stopped.
-func (s *ObjectServer) Process() *Broker { return s.running }
-
-// Start starts the server again after Stop or Kill, with its objects, and waits until it accepts writes.
+// Start starts the server again after Kill, with its objects, and waits until it accepts writes.
 func (s *ObjectServer) Start() error {
 	listener, err := net.Listen("tcp", s.subject.Addr) // or another process would be mistaken for the server
 	if err != nil {
@@ -147,14 +144,6 @@ func (s *ObjectServer) prepare(ctx context.Context) error {
 		}
 	}
 	return client.RemoveObject(ctx, ObjectBucket, "ready", minio.RemoveObjectOptions{})
-}
-
-// Stop ends the server with SIGTERM, if it runs.
-func (s *ObjectServer) Stop() {
-	if s.running != nil {
-		s.running.Stop()
-		s.running = nil
-	}
 }
 
 // Kill ends the server with SIGKILL, if it runs.

@@ -66,13 +66,9 @@ const (
 	askMax = 5 * time.Second
 )
 
-// Progress compares the clusters of a MirrorSourceConnector or MirrorCheckpointConnector. offsets are those of the source connector.
-func (l Login) Progress(ctx context.Context, config connect.Config, offsets []connect.SourceOffset) (*Progress, error) {
-	return l.ProgressOf(ctx, config, offsets, nil)
-}
-
-// ProgressOf is Progress for the topics that match names or regular expressions; nil selects all. It returns
-// link.ErrNotFound if one of them matches no topic of the mirror.
+// ProgressOf compares the clusters of a MirrorSourceConnector or MirrorCheckpointConnector. offsets are those of the
+// source connector. topics are names or regular expressions, and nil selects all. It returns link.ErrNotFound if one
+// of them matches no topic of the mirror.
 func (l Login) ProgressOf(ctx context.Context, config connect.Config, offsets []connect.SourceOffset, topics []string,
 ) (*Progress, error) {
 	s, err := l.session(ctx, config)

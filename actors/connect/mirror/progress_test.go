@@ -31,7 +31,7 @@ func (w *world) progress(more ...kgo.Opt) *Progress {
 		options, err := reach(c)
 		return append(options, more...), err
 	})
-	p, err := login.Progress(ctx, w.config, offsets)
+	p, err := login.ProgressOf(ctx, w.config, offsets, nil)
 	w.must(errors.Join(err, ctx.Err()))
 	return p
 }

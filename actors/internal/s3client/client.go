@@ -105,11 +105,6 @@ func (c *Client) Close() {
 	c.pool.CloseIdle()
 }
 
-// Keys returns the current credentials, to sign a request to another AWS service.
-func (c *Client) Keys(ctx context.Context) (credentials.Value, error) {
-	return c.credentials.Keys(ctx)
-}
-
 // Operation describes a request in errors.
 type Operation struct {
 	Name   string // such as PutObject

@@ -8,9 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -33,7 +31,6 @@ type Codec struct {
 	cache  cache
 
 	countsMapEntries bool
-	warned           atomic.Bool // of an ambiguous message
 }
 
 // New returns a codec that fetches schemas with client.
@@ -55,19 +52,6 @@ type Schema struct {
 	Subject    string // from Resolve: one with the ID, preferably the requested one; may be empty
 }
 
-// Decode returns a key or value as JSON. header is as for [frame.Split], and subject as for [Codec.Resolve].
-// It logs the first [schema.Ambiguity] to the default logger.
-func (c *Codec) Decode(ctx context.Context, subject string, data, header []byte) ([]byte, frame.ID, error) {
-	d, err := c.Read(ctx, subject, data, header)
-	if err != nil {
-		return nil, d.ID, err
-	}
-	if a, ambiguous := d.Schema.Ambiguity(d.Payload); ambiguous && c.warned.CompareAndSwap(false, true) {
-		slog.Warn(a.String()+"; Codec.CountingMapEntries selects that reading", "subject", subject)
-	}
-	return d.JSON, d.ID, nil
-}
-
 // Document is a decoded key or value.
 type Document struct {
 	ID      frame.ID
@@ -76,7 +60,8 @@ type Document struct {
 	JSON    []byte
 }
 
-// Read is Decode for a caller that inspects the schema or reports ambiguities itself.
+// Read decodes a key or value to JSON. header is as for [frame.Split], and subject as for [Codec.Resolve]. The caller
+// reports a [schema.Ambiguity].
 func (c *Codec) Read(ctx context.Context, subject string, data, header []byte) (d Document, err error) {
 	d.ID, d.Payload, err = frame.Split(data, header)
 	if err != nil {

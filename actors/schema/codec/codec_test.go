@@ -40,9 +40,9 @@ func TestOutagesAreNotCachedAndUnknownIDsExpire(t *testing.T) {
 			{found, nil}, {response{503, ""}, nil},
 		} {
 			current = step.response
-			doc, _, err := c.Decode(t.Context(), "s", append(frame.Append(nil, 1), 6), nil)
-			if !errors.Is(err, step.want) || err == nil && string(doc) != "3" {
-				t.Errorf("step %d: %s, %v", i, doc, err)
+			doc, err := c.Read(t.Context(), "s", append(frame.Append(nil, 1), 6), nil)
+			if !errors.Is(err, step.want) || err == nil && string(doc.JSON) != "3" {
+				t.Errorf("step %d: %s, %v", i, doc.JSON, err)
 			}
 			time.Sleep(failureLifetime / 2)
 		}

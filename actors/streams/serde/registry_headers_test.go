@@ -99,8 +99,8 @@ func TestSchemaIDsInHeaders(t *testing.T) {
 				continue
 			}
 			id, _ := cutIDHeader(out[0].Headers, false)
-			if doc, _, err := codec.New(client).Decode(ctx, "", out[0].Value, id); string(doc) != `"name"` {
-				t.Errorf("%s: %q with %s %q is %s, %v", topic, out[0].Value, frame.ValueHeader, id, doc, err)
+			if doc, err := codec.New(client).Read(ctx, "", out[0].Value, id); string(doc.JSON) != `"name"` {
+				t.Errorf("%s: %q with %s %q is %s, %v", topic, out[0].Value, frame.ValueHeader, id, doc.JSON, err)
 			}
 		}
 	})

@@ -25,8 +25,8 @@ func must[T any](v T, err error) T {
 func written[T any](t *testing.T, client *sr.Client, s streams.Serde[T], v T, doc string) []byte {
 	t.Helper()
 	b := must(s.Append([]byte("x"), v))[1:]
-	if got, _, err := codec.New(client).Decode(t.Context(), "", b, nil); string(got) != doc {
-		t.Errorf("%q decodes as %s, %v; want %s", b, got, err, doc)
+	if got, err := codec.New(client).Read(t.Context(), "", b, nil); string(got.JSON) != doc {
+		t.Errorf("%q decodes as %s, %v; want %s", b, got.JSON, err, doc)
 	}
 	if again := must(s.Append(nil, must(s.Parse(b)))); string(again) != string(b) {
 		t.Errorf("%q became %q", b, again)

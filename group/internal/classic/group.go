@@ -85,7 +85,6 @@ type Group struct {
 
 	writing  writing
 	incoming *member // replaced: who comes
-	outgoing *member // replaced: who goes
 }
 
 // pending is an id that was given out with MEMBER_ID_REQUIRED.
@@ -111,9 +110,6 @@ func (g *Group) clear() {
 	g.joinBy, g.syncBy, g.initial, g.grown = step.Never, step.Never, false, false
 	g.topics, g.topicsKnown = nil, false
 }
-
-// Reconfigure takes new settings; they hold from the next join on.
-func (g *Group) Reconfigure(cfg Config) { g.cfg = cfg }
 
 // Step decides one command: JoinGroup, SyncGroup, HeartbeatGroup, LeaveGroup, DescribeGroup. Others are InvalidRequest.
 func (g *Group) Step(now step.Now, in step.Command, out *step.Out) {

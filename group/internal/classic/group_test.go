@@ -181,7 +181,7 @@ func TestAGroupGoesOnWithMembersOfTheOtherProtocol(t *testing.T) {
 			t.Error(loaded.State())
 		}
 	}
-	if hard(fresh) != hard(g) || g.Generation() != 9 || g.Protocol() != "p" || g.Leader() != "a" {
+	if hard(fresh) != hard(g) || g.Generation() != 9 || g.Protocol() != "p" || g.leader != "a" {
 		t.Errorf("%s\nand from the log\n%s", hard(g), hard(fresh))
 	}
 	if !g.Subscribed("t") || !g.Subscribed("u") || len(g.Members()[0].Protocols) != 2 {

@@ -213,7 +213,7 @@ func (g *Group) joinStaticAgain(now step.Now, old *member, in *protocol.JoinGrou
 		return
 	}
 	// Nobody else need know, but the log must: who would lead after a failover under an id that is gone?
-	g.writing, g.incoming, g.outgoing = replaced, m, old
+	g.writing, g.incoming = replaced, m
 	out.Records = append(out.Records, g.recordOfReplaced(old, m))
 	out.Answer(in, g.rejoined(old, m, in))
 }

@@ -13,9 +13,6 @@ func (g *Group) Members() []Member {
 	return out
 }
 
-// Leader is the member id of the leader; empty without members.
-func (g *Group) Leader() string { return g.leader }
-
 // Protocol is the protocol chosen for this generation; empty without members.
 func (g *Group) Protocol() string {
 	if g.protocol == nil {

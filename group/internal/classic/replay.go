@@ -98,7 +98,7 @@ func (g *Group) Loaded(now step.Now, out *step.Out) {
 // Appended goes on after the records of the last step are in the log.
 func (g *Group) Appended(now step.Now, out *step.Out) {
 	was, incoming := g.writing, g.incoming
-	g.writing, g.incoming, g.outgoing = nothing, nil, nil
+	g.writing, g.incoming = nothing, nil
 	switch was {
 	case assigned:
 		g.handOut(now, out)
@@ -112,7 +112,7 @@ func (g *Group) Appended(now step.Now, out *step.Out) {
 // written again later. Source: the appendFutures in GroupMetadataManager.
 func (g *Group) NotAppended(now step.Now, code protocol.Code, out *step.Out) {
 	was := g.writing
-	g.writing, g.incoming, g.outgoing = nothing, nil, nil
+	g.writing, g.incoming = nothing, nil
 	switch was {
 	case assigned:
 		g.because(incident.Other, nil, "cannot write the assignment: "+code.Name())

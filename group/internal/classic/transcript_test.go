@@ -77,7 +77,7 @@ func (s *stage) run(words []string) {
 	switch words[0] {
 	case "config":
 		s.cfg = Config{MinSession: 6 * time.Second, MaxSession: 30 * time.Minute, InitialDelay: arg.ms("delay", 3000), MaxSize: int(arg.num("size", 0))}
-		s.g.Reconfigure(s.cfg)
+		s.g.cfg = s.cfg
 	case "wait":
 		s.wait(s.t, arg.ms("ms", 0))
 	case "fail":

@@ -205,11 +205,6 @@ func (p *Partition) Deadline() time.Duration {
 	return at
 }
 
-// Overdue reports whether Expire would take anything from a member.
-func (p *Partition) Overdue(now time.Duration) bool {
-	return slices.ContainsFunc(p.runs, func(r run) bool { return r.fate == acquired && r.until <= now })
-}
-
 // Expire takes back what was locked until now or before, and ends such rests. It reports whether there were any.
 func (p *Partition) Expire(c *Config, now time.Duration) bool {
 	release := p.release(c, now)

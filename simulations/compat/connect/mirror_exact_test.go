@@ -287,7 +287,7 @@ func madeAnew(ctx context.Context, t *testing.T, login mirror.Login, config conn
 	if end, _ := ends.Lookup("emptied", 0); end.Offset != 10 {
 		t.Errorf("the copy ends at %d", end.Offset)
 	}
-	p, err := login.Progress(ctx, config, nil)
+	p, err := login.ProgressOf(ctx, config, nil, nil)
 	if err != nil || p.Partitions[0].Topic != "emptied" || p.Partitions[0].Anew != 1 ||
 		!strings.Contains(fmt.Sprint(p.Items), "deleted and recreated") {
 		t.Errorf("%+v, %v", p, err)

@@ -15,7 +15,7 @@ import (
 //
 // Behaviour:
 //   - Brokers are shown under the listener the client came through, and not if they lack it. Fenced ones only on demand (v2).
-//   - Which release a broker runs, and the newest level of a cluster that it supports, stand in a tagged field that others pass over: see Release.
+//   - Which release a broker runs, and the newest level of a cluster that it supports, stand in a tagged field that others pass over.
 //   - Who names somebody in a tagged field of the request hears in one of the answer what went wrong for it here: see AskIncidents.
 //   - Other tagged fields request load reports, history, actor listings, set-aside records, the status of tiered
 //     storage, backups and Iceberg tables, the client's own permissions, the restore of a topic, conditions and
@@ -35,12 +35,6 @@ const (
 
 // releaseTag is troupe's own, far from those that Apache Kafka counts up: the level (2 bytes), then the name of the release.
 const releaseTag = tagged.ReleaseTag
-
-// Release is what a row of the answer says of the release that a broker runs: its name, which brokers from before there were levels do not tell, and the
-// newest level of a cluster (image.Level) that it supports. It is false for brokers of Apache Kafka.
-func Release(row *kmsg.DescribeClusterResponseBroker) (build string, level int16, ok bool) {
-	return tagged.Release(row)
-}
 
 func handleDescribeCluster(c *Call) {
 	req := kmsg.NewPtrDescribeClusterRequest()
