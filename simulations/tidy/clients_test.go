@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -48,12 +49,27 @@ func TestAdminLibraryCompilesFewPackages(t *testing.T) {
 	}
 }
 
-// compiledFor returns the packages that match a pattern, with all their dependencies.
-func compiledFor(t *testing.T, pattern string) []string {
+// listDependencies returns a line for each package of the module: its path, then all its dependencies.
+var listDependencies = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Deps " "}}`, module+"/...").CombinedOutput()
+})
+
+// compiledFor returns a package, or those below a directory that ends in "/...", with all their dependencies.
+func compiledFor(t *testing.T, pattern string) (packages []string) {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-deps", module+"/"+pattern).CombinedOutput()
+	out, err := listDependencies()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, out)
 	}
-	return strings.Fields(string(out))
+	dir, below := strings.CutSuffix(module+"/"+pattern, "/...")
+	for line := range strings.Lines(string(out)) {
+		if pkg, _, _ := strings.Cut(line, " "); pkg == dir || below && within(pkg, dir) {
+			packages = append(packages, strings.Fields(line)...)
+		}
+	}
+	if len(packages) == 0 {
+		t.Fatalf("no package matches %s", pattern)
+	}
+	slices.Sort(packages)
+	return slices.Compact(packages)
 }
