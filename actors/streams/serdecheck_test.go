@@ -12,6 +12,14 @@ func aggregating[A any](b *Builder) *Builder {
 	return b
 }
 
+// storing runs the check that aggregating reaches. Each further type of an aggregate takes a second to compile.
+func storing[V any]() *Builder {
+	b := NewBuilder("app")
+	From(b, words)
+	checkStored(b, "n", String, Default[V]())
+	return b
+}
+
 func TestSerdesThatLoseDataAreRefused(t *testing.T) {
 	type hidden struct{ N, sum int }
 	type stamped struct {
@@ -20,12 +28,12 @@ func TestSerdesThatLoseDataAreRefused(t *testing.T) {
 	}
 	_ = hidden{}.sum
 	refused(t, aggregating[hidden](NewBuilder("app")), "hidden.sum is unexported")
-	refused(t, aggregating[map[string][]*hidden](NewBuilder("app")), ".sum is unexported")
-	refused(t, aggregating[struct{ Total big.Int }](NewBuilder("app")), "use *big.Int")
-	refused(t, aggregating[struct{ Last error }](NewBuilder("app")), "interface type error")
-	refused(t, aggregating[struct{ n int }](NewBuilder("app")), ".n is unexported")
-	refused(t, aggregating[struct{ Set *struct{ n int } }](NewBuilder("app")), ".Set.n is unexported")
-	refused(t, aggregating[stamped](NewBuilder("app")), "embeds time.Time")
+	refused(t, storing[map[string][]*hidden](), ".sum is unexported")
+	refused(t, storing[struct{ Total big.Int }](), "use *big.Int")
+	refused(t, storing[struct{ Last error }](), "interface type error")
+	refused(t, storing[struct{ n int }](), ".n is unexported")
+	refused(t, storing[struct{ Set *struct{ n int } }](), ".Set.n is unexported")
+	refused(t, storing[stamped](), "embeds time.Time")
 
 	b := NewBuilder("app")
 	Count(GroupBy(From(b, words), func(_, _ string) hidden { return hidden{} }), "n")
