@@ -10,7 +10,9 @@ import (
 
 // See treesOf in cluster/image. If this fails, a field, a method or an inlined function exposes the type of a B-tree.
 func TestImportersDoNotCompileBTreesAgain(t *testing.T) {
-	names := []string{"cluster/image", "cluster/controller", "transport/kafka/api", "cmd/node"}
+	names := []string{
+		"cluster/image", "cluster/controller", "transport/kafka/api", "cmd/node", "transport/schemaregistry",
+	}
 	list := exec.Command("go", "list", "-export", "-f", "{{.Export}}")
 	for _, name := range names {
 		list.Args = append(list.Args, module+"/"+name)

@@ -4,7 +4,7 @@ package state
 // of an alias is not followed, and references name their subjects directly.
 func (s *State) Target(subject string) string {
 	context, name := SplitSubject(subject)
-	if config, _ := s.configs.Get(subject); config.Alias != "" && name != "" {
+	if config, _ := treesOf(s).configs.Get(subject); config.Alias != "" && name != "" {
 		return Qualify(context, config.Alias)
 	}
 	return subject
@@ -13,7 +13,7 @@ func (s *State) Target(subject string) string {
 // Aliases returns the aliases that have the prefix, by their targets. The prefix is that of WithPrefix.
 func (s *State) Aliases(prefix string) map[string][]string {
 	aliases := map[string][]string{}
-	s.configs.Scan(func(scope string, _ Config) bool {
+	treesOf(s).configs.Scan(func(scope string, _ Config) bool {
 		if target := s.Target(scope); target != scope && hasPrefix(scope, prefix) {
 			aliases[target] = append(aliases[target], scope)
 		}

@@ -27,27 +27,29 @@ func (s *State) Apply(records []store.Record) store.Machine {
 			next.reserveUnreadable(k, r)
 		}
 	}
-	versions, ids, guids := next.bySubject.Len(), next.byID.Len(), next.byGUID.Len()
+	versions, ids, guids := treesOf(next).bySubject.Len(), treesOf(next).byID.Len(), treesOf(next).byGUID.Len()
 	invariant.Check(versions == ids && ids == guids, "indexes of %d, %d and %d versions", versions, ids, guids)
 	return next
 }
 
 // Problems yields the offset and description of records that were skipped or are not fully honoured, from the given
 // offset on. The latest 100 are kept.
+//
+//go:noinline
 func (s *State) Problems(from int64) iter.Seq2[int64, string] {
-	return func(yield func(int64, string) bool) { s.problems.Ascend(from, yield) }
+	return func(yield func(int64, string) bool) { treesOf(s).problems.Ascend(from, yield) }
 }
 
 func (s *State) report(r store.Record, problem string) {
-	s.problems.Set(r.Offset, fmt.Sprintf("key %#.200q: %.300s", r.Key, problem))
-	if s.problems.Len() > problemsMax {
-		s.problems.PopMin()
+	treesOf(s).problems.Set(r.Offset, fmt.Sprintf("key %#.200q: %.300s", r.Key, problem))
+	if treesOf(s).problems.Len() > problemsMax {
+		treesOf(s).problems.PopMin()
 	}
 }
 
 func (s *State) apply(k key, r store.Record) error {
-	if s.unknownIDs.Len() > 0 {
-		s.unknownIDs.Delete(k.String())
+	if treesOf(s).unknownIDs.Len() > 0 {
+		treesOf(s).unknownIDs.Delete(k.String())
 	}
 	switch {
 	case len(r.Value) == 0:
@@ -71,9 +73,9 @@ func (s *State) apply(k key, r store.Record) error {
 		if !slices.Contains(modes, value.Mode) {
 			return fmt.Errorf("mode %q is not supported", value.Mode)
 		}
-		s.modes.Set(k.Subject, value.Mode)
+		treesOf(s).modes.Set(k.Subject, value.Mode)
 	case keyContext:
-		s.contexts.Set(k.Context, true)
+		treesOf(s).contexts.Set(k.Context, true)
 	case keyDeleteSubject:
 		for _, v := range s.versions(k.Subject, false) {
 			if v.Version <= value.Version {
@@ -102,11 +104,11 @@ func (s *State) applyTombstone(k key) {
 			s.markUnsaved(v.context)
 		}
 	case keyConfig:
-		s.configs.Delete(k.Subject)
+		treesOf(s).configs.Delete(k.Subject)
 	case keyMode:
-		s.modes.Delete(k.Subject)
+		treesOf(s).modes.Delete(k.Subject)
 	case keyContext:
-		s.contexts.Delete(k.Context)
+		treesOf(s).contexts.Delete(k.Context)
 	}
 }
 
@@ -129,10 +131,10 @@ func (s *State) applySchema(k key, r store.Record) error {
 	if _, encoded := v.Metadata.property(encodedProperty); encoded {
 		s.report(r, "another registry encrypted the sensitive metadata properties; they are served encrypted")
 	}
-	last, _ := s.lastID.Get(v.context)
+	last, _ := treesOf(s).lastID.Get(v.context)
 	s.put(v)
 	if v.ID > last && !v.Deleted {
-		s.lastIDAt.Set(v.context, r.Offset)
+		treesOf(s).lastIDAt.Set(v.context, r.Offset)
 	}
 	return nil
 }
@@ -146,19 +148,19 @@ func (s *State) trackSpelling(k key, r store.Record) {
 	if spelling == ours {
 		spelling = ours // share the memory
 	}
-	live, _ := s.spellings.Delete(ours)
-	orphans, _ := s.orphans.Delete(ours)
+	live, _ := treesOf(s).spellings.Delete(ours)
+	orphans, _ := treesOf(s).orphans.Delete(ours)
 	others := slices.DeleteFunc(slices.Concat(live, orphans), func(other string) bool { return other == spelling })
 	if len(r.Value) > 0 {
-		s.spellings.Set(ours, append(others, spelling))
+		treesOf(s).spellings.Set(ours, append(others, spelling))
 	} else if len(others) > 0 {
-		s.orphans.Set(ours, others)
+		treesOf(s).orphans.Set(ours, others)
 	}
 }
 
 // tombstones delete an entry under every spelling of its key.
 func (s *State) tombstones(k key) (records []store.Record) {
-	spellings, _ := s.spellings.Get(k.String())
+	spellings, _ := treesOf(s).spellings.Get(k.String())
 	for _, spelling := range spellings {
 		records = append(records, store.Record{Key: []byte(spelling)})
 	}

@@ -114,7 +114,7 @@ func hasDefaults(scope string) bool { return scope == "" || scope == GlobalScope
 func (s *State) config(scope string) (config Config) {
 	found := false
 	for _, ancestor := range ancestry(scope) {
-		own, exists := s.configs.Get(ancestor)
+		own, exists := treesOf(s).configs.Get(ancestor)
 		if found {
 			config = config.or(own)
 		} else {
@@ -129,7 +129,7 @@ func (s *State) config(scope string) (config Config) {
 
 // Config returns the configuration in effect. Unless inherit is set, the scope must have one of its own.
 func (s *State) Config(scope string, inherit bool) (Config, *Error) {
-	if _, own := s.configs.Get(scope); !own && !inherit && !hasDefaults(scope) {
+	if _, own := treesOf(s).configs.Get(scope); !own && !inherit && !hasDefaults(scope) {
 		return Config{}, fail(codeNoConfig, "Subject '%s' does not have subject-level compatibility configured", scope)
 	}
 	return s.config(scope), nil
@@ -143,7 +143,7 @@ func (d *decision) setConfig(c Command) *Error {
 		checkRules(rulesAt(update.DefaultRuleSet)), checkRules(rulesAt(update.OverrideRuleSet))); err != nil {
 		return err
 	}
-	old, exists := d.configs.Get(scope)
+	old, exists := treesOf(d.State).configs.Get(scope)
 	fields := old.Fields()
 	for _, name := range c.Unset {
 		delete(fields, name)
@@ -192,6 +192,6 @@ func (s *State) applyConfig(k key, r store.Record) error {
 	if names := config.Unhonoured(); len(names) > 0 {
 		s.report(r, "these settings have no effect: "+strings.Join(names, ", "))
 	}
-	s.configs.Set(k.Subject, config)
+	treesOf(s).configs.Set(k.Subject, config)
 	return nil
 }

@@ -125,10 +125,10 @@ func (d *decision) decide(command []byte) *Error {
 // repairs make another registry's deletions safe from compaction: they persist the last IDs, and delete the values
 // whose tombstone had a differently spelled key.
 func (s *State) repairs() (records []store.Record) {
-	for _, context := range s.unsaved.Keys() {
+	for _, context := range treesOf(s).unsaved.Keys() {
 		records = append(records, s.marker(context))
 	}
-	s.orphans.Scan(func(_ string, spellings []string) bool {
+	treesOf(s).orphans.Scan(func(_ string, spellings []string) bool {
 		for _, spelling := range spellings {
 			records = append(records, store.Record{Key: []byte(spelling)})
 		}

@@ -22,13 +22,13 @@ var idField = regexp.MustCompile(`"id"\s*:\s*"?(\d+)[\s",}]`)
 
 // LastID returns the highest ID that the context has used.
 func (s *State) LastID(context string) int32 {
-	own, _ := s.lastID.Get(context)
-	shared, _ := s.lastID.Get(everyContext)
+	own, _ := treesOf(s).lastID.Get(context)
+	shared, _ := treesOf(s).lastID.Get(everyContext)
 	return max(own, shared)
 }
 
 func (s *State) nextID(context string) (int32, *Error) {
-	if _, offset, found := s.unknownIDs.Min(); found {
+	if _, offset, found := treesOf(s).unknownIDs.Min(); found {
 		return 0, fail(codeStore, "No ID can be allocated: the record at offset %d of _schemas is unreadable and may "+
 			"hold any ID. The broker log names its version; import it again or delete it permanently", offset)
 	}
@@ -37,7 +37,7 @@ func (s *State) nextID(context string) (int32, *Error) {
 		return 0, fail(codeNotPermitted, "Context '%s' has no schema IDs left", context)
 	}
 	next := last + 1
-	if at, ok := s.lastIDAt.Get(context); s.skip != nil && (!ok || at < s.skip.Offset) {
+	if at, ok := treesOf(s).lastIDAt.Get(context); s.skip != nil && (!ok || at < s.skip.Offset) {
 		next = int32(protocol.SkipIDs(int64(last), math.MaxInt32, idGapMin, idGapSpread, s.skip.Random))
 	}
 	invariant.Check(next > last && first(s.WithID(context, next)) == nil,
@@ -69,9 +69,9 @@ func (s *State) idContested(v *Version) bool {
 }
 
 func (s *State) reserve(context string, id int32) {
-	if last, _ := s.lastID.Get(context); id > last {
-		s.lastID.Set(context, id)
-		s.lastIDAt.Delete(context)
+	if last, _ := treesOf(s).lastID.Get(context); id > last {
+		treesOf(s).lastID.Set(context, id)
+		treesOf(s).lastIDAt.Delete(context)
 	}
 }
 
@@ -89,7 +89,7 @@ func (s *State) reserveUnreadable(k key, r store.Record) {
 		}
 	}
 	if !found && (k.Type == keySchema || k.Type == keyNoop) {
-		s.unknownIDs.Set(k.String(), r.Offset)
+		treesOf(s).unknownIDs.Set(k.String(), r.Offset)
 		// If the operator deletes the record, the ID that it most likely had stays reserved.
 		s.reserve(context, min(s.LastID(context), math.MaxInt32-1)+1)
 	}
@@ -99,7 +99,7 @@ func (s *State) reserveUnreadable(k key, r store.Record) {
 // marker persists the last ID of a context, so that it outlives the record that carried it. Its key type is NOOP,
 // which other registries skip.
 func (s *State) marker(context string) store.Record {
-	last, _ := s.lastID.Get(context)
+	last, _ := treesOf(s).lastID.Get(context)
 	return key{Type: keyNoop, LastIDOf: context}.record(smallValue{ID: &last})
 }
 
@@ -108,16 +108,16 @@ func (s *State) applyMarker(context string, id *int32) error {
 		return errors.New(`the value lacks "id"`)
 	}
 	s.reserve(context, *id)
-	s.savedID.Set(context, *id)
-	s.unsaved.Delete(context)
+	treesOf(s).savedID.Set(context, *id)
+	treesOf(s).unsaved.Delete(context)
 	s.markUnsaved(context)
 	return nil
 }
 
 // markUnsaved makes the next write include a marker, unless the present one is up to date.
 func (s *State) markUnsaved(context string) {
-	last, _ := s.lastID.Get(context)
-	if saved, _ := s.savedID.Get(context); saved < last {
-		s.unsaved.Set(context, true)
+	last, _ := treesOf(s).lastID.Get(context)
+	if saved, _ := treesOf(s).savedID.Get(context); saved < last {
+		treesOf(s).unsaved.Set(context, true)
 	}
 }

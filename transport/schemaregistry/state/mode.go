@@ -17,7 +17,7 @@ var modes = []string{modeReadWrite, modeReadOnly, modeOverride, modeImport}
 
 func (s *State) mode(scope string) (mode string) {
 	for _, ancestor := range ancestry(scope) {
-		if own, _ := s.modes.Get(ancestor); mode == "" || own == modeOverride {
+		if own, _ := treesOf(s).modes.Get(ancestor); mode == "" || own == modeOverride {
 			mode = own
 		}
 	}
@@ -26,7 +26,7 @@ func (s *State) mode(scope string) (mode string) {
 
 // Mode returns the mode in effect. Unless inherit is set, the scope must have one of its own.
 func (s *State) Mode(scope string, inherit bool) (string, *Error) {
-	if _, own := s.modes.Get(scope); !own && !inherit && !hasDefaults(scope) {
+	if _, own := treesOf(s).modes.Get(scope); !own && !inherit && !hasDefaults(scope) {
 		return "", fail(codeNoMode, "Subject '%s' does not have subject-level mode configured", scope)
 	}
 	return s.mode(scope), nil
@@ -73,7 +73,7 @@ func (d *decision) deleteMode(c Command) (err *Error) {
 
 // SubjectsWithMode returns the subjects that have a mode of their own in the context of a scope.
 func (s *State) SubjectsWithMode(scope string) []string {
-	return slices.DeleteFunc(s.modes.Keys(), func(subject string) bool {
+	return slices.DeleteFunc(treesOf(s).modes.Keys(), func(subject string) bool {
 		context, name := SplitSubject(subject)
 		return name == "" || context != contextOf(scope)
 	})

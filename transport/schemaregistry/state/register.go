@@ -96,7 +96,7 @@ func (s *State) nextVersion(subject string) (int32, *Error) {
 	}
 	for version < math.MaxInt32 {
 		version++
-		if _, used := s.spellings.Get(schemaKey(subject, version).String()); !used {
+		if _, used := treesOf(s).spellings.Get(schemaKey(subject, version).String()); !used {
 			return version, nil
 		}
 	}
@@ -187,7 +187,7 @@ func (d *decision) writeVersion(v *Version) *Error {
 	if len(record.Value) > recordSizeMax {
 		return fail(codeTooLarge, "The schema with its metadata exceeds %d bytes as JSON", recordSizeMax)
 	}
-	if _, known := d.contexts.Get(v.context); !known && v.context != DefaultContext {
+	if _, known := treesOf(d.State).contexts.Get(v.context); !known && v.context != DefaultContext {
 		d.write(key{Type: keyContext, Context: v.context}.record(smallValue{Tenant: "default", Context: v.context}))
 	}
 	d.write(record)

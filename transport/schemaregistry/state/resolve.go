@@ -43,9 +43,9 @@ func (s *State) Lookup(subject string, id frame.ID) (Entry, bool) {
 }
 
 func (s *State) lookup(subject string, id frame.ID) (Entry, bool) {
-	context, index := contextOf(subject), &s.byID
+	context, index := contextOf(subject), &treesOf(s).byID
 	if id.IsGUID {
-		index = &s.byGUID
+		index = &treesOf(s).byGUID
 	}
 	matches := func(v *Version) bool {
 		return v.context == context && (id.IsGUID && v.GUID == id.GUID || !id.IsGUID && v.ID == id.Number)

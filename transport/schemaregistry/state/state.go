@@ -19,6 +19,17 @@ import (
 
 // State is an immutable snapshot, safe for concurrent use. Callers must not modify what its methods return.
 type State struct {
+	trees any         // *trees
+	skip  *store.Skip // only in the result of Skipping
+}
+
+// treesOf keeps the types of the trees out of State, or each importer would compile them again. For the same reason, an
+// exported function that uses a tree must not be inlined.
+//
+//go:noinline
+func treesOf(s *State) *trees { return s.trees.(*trees) }
+
+type trees struct {
 	// Invariant: these three hold the same versions.
 	bySubject, byID, byGUID btree.BTreeG[*Version]
 	links                   btree.BTreeG[link]
@@ -32,7 +43,6 @@ type State struct {
 	unsaved btree.Map[string, bool]  // contexts whose lastID compaction could erase
 	// lastIDAt is, by context, the offset of the record that assigned lastID, if the log still has that.
 	lastIDAt btree.Map[string, int64]
-	skip     *store.Skip // only in the result of Skipping
 
 	// Compaction compares keys as bytes, and registries spell one key in several ways. Both maps lead from our
 	// spelling to those that still have a value in the log: for existing entries, and for deleted ones.
@@ -50,13 +60,15 @@ type link struct {
 }
 
 // New returns the state of an empty topic.
+//
+//go:noinline
 func New() *State {
-	return &State{
+	return &State{trees: &trees{
 		bySubject: newTree(compareSubjects),
 		byID:      newTree(compareIDs),
 		byGUID:    newTree(compareGUIDs),
 		links:     newTree(compareLinks),
-	}
+	}}
 }
 
 func newTree[T any](compare func(a, b T) int) btree.BTreeG[T] {
@@ -88,14 +100,14 @@ func compareLinks(a, b link) int {
 
 // clone takes constant time. Copy writes to its receiver, so it is called on copies of the tree headers.
 func (s *State) clone() *State {
-	c := *s
-	return &State{
+	c := *treesOf(s)
+	return &State{trees: &trees{
 		bySubject: *c.bySubject.Copy(), byID: *c.byID.Copy(), byGUID: *c.byGUID.Copy(), links: *c.links.Copy(),
 		configs: *c.configs.Copy(), modes: *c.modes.Copy(), contexts: *c.contexts.Copy(),
 		lastID: *c.lastID.Copy(), savedID: *c.savedID.Copy(), unsaved: *c.unsaved.Copy(), lastIDAt: *c.lastIDAt.Copy(),
 		spellings: *c.spellings.Copy(), orphans: *c.orphans.Copy(),
 		unknownIDs: *c.unknownIDs.Copy(), problems: *c.problems.Copy(),
-	}
+	}}
 }
 
 // ascend yields the items from the pivot on, as long as they are within the range.
@@ -109,11 +121,11 @@ func (s *State) put(v *Version) {
 	if old := s.remove(v.Subject, v.Version); old != nil && old.ID != v.ID {
 		s.markUnsaved(v.context)
 	}
-	s.bySubject.Set(v)
-	s.byID.Set(v)
-	s.byGUID.Set(v)
+	treesOf(s).bySubject.Set(v)
+	treesOf(s).byID.Set(v)
+	treesOf(s).byGUID.Set(v)
 	for _, ref := range v.References {
-		s.links.Set(link{Qualify(v.context, ref.Subject), ref.Version, v})
+		treesOf(s).links.Set(link{Qualify(v.context, ref.Subject), ref.Version, v})
 	}
 	s.reserve(v.context, v.ID)
 }
@@ -123,12 +135,12 @@ func (s *State) remove(subject string, version int32) *Version {
 	if v == nil {
 		return nil
 	}
-	s.bySubject.Delete(v)
-	_, hadID := s.byID.Delete(v)
-	_, hadGUID := s.byGUID.Delete(v)
+	treesOf(s).bySubject.Delete(v)
+	_, hadID := treesOf(s).byID.Delete(v)
+	_, hadGUID := treesOf(s).byGUID.Delete(v)
 	invariant.Check(hadID && hadGUID, "version %d of %q is missing from an index", version, subject)
 	for _, ref := range v.References {
-		s.links.Delete(link{Qualify(v.context, ref.Subject), ref.Version, v})
+		treesOf(s).links.Delete(link{Qualify(v.context, ref.Subject), ref.Version, v})
 	}
 	return v
 }

@@ -67,9 +67,10 @@ func (p *topic) restart(drop func() bool) {
 func always() bool { return true }
 
 func dump(s *State) string {
+	t := treesOf(s)
 	return string(encode([]any{
-		s.bySubject.Items(), s.byID.Items(), s.byGUID.Items(), s.links.Len(), s.configs.Keys(), s.configs.Values(),
-		s.modes.Keys(), s.modes.Values(), s.Contexts(), s.lastID.Keys(), s.lastID.Values(), s.problems.Values(),
+		t.bySubject.Items(), t.byID.Items(), t.byGUID.Items(), t.links.Len(), t.configs.Keys(), t.configs.Values(),
+		t.modes.Keys(), t.modes.Values(), s.Contexts(), t.lastID.Keys(), t.lastID.Values(), t.problems.Values(),
 	}))
 }
 
@@ -196,7 +197,7 @@ func TestAdoptedFeaturesAreHonouredOrReported(t *testing.T) {
 	if got := string(encode(p.config("a").Fields())); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	problems := p.problems.Values()
+	problems := treesOf(p.State).problems.Values()
 	if len(problems) != 1 || !strings.HasSuffix(problems[0], "novel, validateRules, compatibilityPolicy=LOGICAL") {
 		t.Errorf("reported %q", problems)
 	}
@@ -210,7 +211,7 @@ func TestAnotherRegistrysDeleteSurvivesCompaction(t *testing.T) {
 	} {
 		p.do(Command{Action: SetConfig, Config: Config{Level: "FULL"}})
 		p.restart(always)
-		if p.bySubject.Len() != 0 {
+		if treesOf(p.State).bySubject.Len() != 0 {
 			t.Errorf("reappeared: %s", dump(p.State))
 		}
 		p.wantNextID(t, 8)
