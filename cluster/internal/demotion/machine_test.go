@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // cluster applies each verdict at once, as a controller would.
@@ -238,7 +239,7 @@ func TestAStallTakesThePlaceOfSlownessInAnotherDomain(t *testing.T) {
 
 // Observe asserts the invariants. Here the nodes also come, go and change their racks.
 func TestRandomReportsKeepTheInvariants(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range testkit.Runs(uint64(200)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		c := newCluster("a", "a", "b", "b", "c", "c", "")
 		latency := func() time.Duration {
