@@ -25,9 +25,8 @@ APISRC   := simulations/internal/releases/testdata/apidiff
 APIDIFF  := $(CACHE)/tools/apidiff-$(firstword $(shell cat $(APISRC)/* | cksum))/apidiff
 RELEASE  := 0.5.0
 PREVIOUS := $(CACHE)/releases/$(RELEASE)/troupe
-OLDER    := $(foreach version,0.1.0 0.2.0 0.3.0 0.4.0,$(CACHE)/releases/$(version)/troupe)
-# The commit of a version, from the table in the manual.
-commit-of = $(shell awk -F ' *[|] *' '$$2 == "$1" { print $$3 }' docs/upgrades.md)
+# The commit of a version, from the first table in the manual.
+commit-of = $(shell awk -F ' *[|] *' '$$2 == "$1" { print $$3; exit }' docs/upgrades.md)
 
 # `go test` with a report of the skips. TOTALS names a file that collects the failures and summary lines.
 TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
@@ -106,7 +105,7 @@ SUITES    ?= java,java-apps,franz-go,franz-go-chaos,kcat,librdkafka,librdkafka-i
 OUT       ?= bin/suites
 
 # What release-check adds to .ci/run.
-RELEASE_PARTS := test-long race-rest simulator faults clients connectors tables compat-older package-check soak-short
+RELEASE_PARTS := test-long race-rest simulator faults clients connectors tables package-check soak-short
 
 .PHONY: test lint race seeds compat smoke console-check $(RELEASE_PARTS)
 .PHONY: help build run release-check install-all tidy sim fuzz mutations chaos balance
@@ -217,9 +216,6 @@ connectors: bin/troupe  ## part: Connect with databases and object stores, and t
 tables: bin/troupe  ## part: Iceberg tables with PyIceberg, DuckDB, Spark and REST catalogs
 	$(TESTRUN) -full -- $(TESTFLAGS) $(TABLES)
 
-compat-older: bin/troupe $(OLDER)  ## part: the stored data of releases before the latest
-	TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) -run 'OlderReleases$$' $(COMPAT)
-
 package-check: bin/troupe  ## part: installs the deb and runs it; replays the start-up of Testcontainers
 	$(MAKE) --no-print-directory dist ARCHES=$$($(GO) env GOARCH) MAC_ARCHES=
 	.ci/package-check dist/troupe_*.deb $(VERSION)
@@ -247,9 +243,17 @@ console-test: bin/troupe  ## the console's browser tests (AREA=topics); e2e/run.
 console-bench: AREA = lists
 console-bench: console-test  ## load time of the console's lists with 2,000 topics and 2,000 groups
 
-compat: bin/troupe $(APIDIFF) $(PREVIOUS)  ## the latest release's documented names and data, and a rolling upgrade
-	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) -skip 'OlderReleases$$' $(COMPAT)
+compat: bin/troupe $(APIDIFF) $(PREVIOUS)  ## documented names, the data of all releases, and a rolling upgrade
+	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) -skip TestWriteArchives $(COMPAT)
 	OLDER='$(PREVIOUS)' $(TESTRUN) -only TestClientsDoNotNoticeAnUpgrade -- $(TESTFLAGS) ./simulations/chaos
+
+# In namespaces, so that the releases store neither this machine's name nor its boot ID.
+.PHONY: archives
+archives: $(patsubst %,$(CACHE)/releases/%/troupe,0.1.0 0.2.0 0.3.0 0.4.0 0.5.0)  ## rewrite the old data that compat opens
+	mkdir -p bin && echo 00000000-0000-4000-8000-000000000000 >bin/boot_id
+	TROUPE_RELEASES='$(CACHE)/releases' unshare --map-root-user --uts --mount sh -c \
+		'hostname localhost && mount --bind bin/boot_id /proc/sys/kernel/random/boot_id && \
+		$(FASTGO) test -vet=off -count=1 -timeout 30m -parallel 4 $(COMPAT) -run TestWriteArchives -write-archives'
 
 KUBETOOLS := kubernetes-helm=4.2.0 kubernetes-server=1.34.3 etcd=3.4.16 docker-compose=5.5.1
 KUBEDIR   := $(CACHE)/tools/deploy-$(firstword $(shell echo $(KUBETOOLS) | cksum))

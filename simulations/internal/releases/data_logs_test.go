@@ -2,99 +2,182 @@ package releases
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // records fills several segments, with every compression codec.
-func records(d *deployment) func() {
-	d.createTopic("records -p 3 -c segment.bytes=1048576 -c retention.ms=-1")
-	// Releases forget the producer of records older than a day at each retention check, and append its retries again.
-	start := time.Now().Add(-time.Hour).UnixMilli()
-	var written [3][]*kgo.Record
-	write := func(codec kgo.CompressionCodec) {
-		var batch []*kgo.Record
-		for i := range 120 {
-			n := len(written[i%3])
-			r := &kgo.Record{Partition: int32(i % 3), Timestamp: time.UnixMilli(start + int64(n))}
-			if n%10 != 0 { // the others have a null key and a null value
-				r.Key, r.Value = fmt.Append(nil, "key-", i), []byte(strings.Repeat(fmt.Sprintf("%04d", n), 10_000))
-				r.Headers = []kgo.RecordHeader{{Key: "n", Value: fmt.Append(nil, n)}, {Key: "null"}}
-			}
-			batch, written[i%3] = append(batch, r), append(written[i%3], r)
+var records = fixture{
+	level: 1,
+	store: func(d *deployment) {
+		d.createTopic("records -p 3 -c segment.bytes=1048576")
+		for _, codec := range []kgo.CompressionCodec{
+			kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(),
+			kgo.ZstdCompression(),
+		} {
+			d.writeRecords(codec)
 		}
-		d.produce(d.client(kgo.ProducerBatchCompression(codec)), "records", batch...)
-	}
-	for _, codec := range []kgo.CompressionCodec{
-		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(),
-		kgo.ZstdCompression(),
-	} {
-		write(codec)
-	}
-	return func() {
-		write(kgo.SnappyCompression())
-		for _, partition := range written {
-			d.expect(partition)
+	},
+	verify: func(d *deployment) {
+		d.writeRecords(kgo.SnappyCompression())
+		for partition := range int32(3) {
+			var want []*kgo.Record
+			for batch := range d.stored.Batches {
+				want = append(want, d.batch(partition, batch)...)
+			}
+			d.expect(want)
 		}
 		d.await("offset for a timestamp", 30, func() (any, error) {
-			offsets, err := d.admin.ListOffsetsAfterMilli(d.ctx, written[0][30].Timestamp.UnixMilli(), "records")
+			offsets, err := d.admin.ListOffsetsAfterMilli(d.ctx, d.stored.Batches[0]+30, "records")
 			return offsets["records"][0].Offset, err
 		})
+	},
+}
+
+func (d *deployment) writeRecords(codec kgo.CompressionCodec) {
+	// Releases forget the producer of records older than a day at each retention check, and append its retries again.
+	start := time.Now().Add(-time.Hour).UnixMilli()
+	n := len(d.stored.Batches)
+	d.stored.Batches = append(d.stored.Batches, start)
+	all := slices.Concat(d.batch(0, n), d.batch(1, n), d.batch(2, n))
+	d.produce(d.client(kgo.ProducerBatchCompression(codec)), "records", all...)
+}
+
+// batch returns the records that one write adds to a partition.
+func (d *deployment) batch(partition int32, batch int) (out []*kgo.Record) {
+	const size = 40
+	for i := range int64(size) {
+		n := int64(batch)*size + i
+		timestamp := time.UnixMilli(d.stored.Batches[batch] + i)
+		r := &kgo.Record{Topic: "records", Partition: partition, Offset: n, Timestamp: timestamp}
+		if n%10 != 0 { // the others have a null key and a null value
+			r.Key = fmt.Append(nil, "key-", partition)
+			r.Value = []byte(strings.Repeat(fmt.Sprintf("%04d", n), 10_000))
+			r.Headers = []kgo.RecordHeader{{Key: "n", Value: fmt.Append(nil, n)}, {Key: "null"}}
+		}
+		out = append(out, r)
 	}
+	return out
 }
 
 // compactedTopic leaves a log that the release has compacted, with a gap and a tombstone.
-func compactedTopic(d *deployment) func() {
-	d.createTopic("compacted -p 1 -c cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0")
-	client, record := d.client(), kgo.KeyStringRecord
-	kept := []*kgo.Record{record("a", "1"), record("b", "2"), {Key: []byte("c")}}
-	d.produce(client, "compacted", kept[0], record("b", "1"), record("c", "1"), kept[1], kept[2])
-	compacted := func() {
-		d.await("obsolete records", 0, func() (any, error) {
-			roll := record(fmt.Sprint(len(kept)), "rolls the segment")
-			kept = append(kept, d.produce(client, "compacted", roll)...)
-			return len(d.readThrough(roll)) - len(kept), nil
-		})
-		d.expect(kept)
-	}
-	compacted()
-	return func() {
-		client = d.client()
-		kept = append(kept[1:], d.produce(client, "compacted", record("a", "2"))...)
-		compacted()
-	}
+var compactedTopic = fixture{
+	level: 1,
+	store: func(d *deployment) {
+		d.createTopic("compacted -p 1 -c cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0")
+		client, record := d.client(), kgo.KeyStringRecord
+		kept := []*kgo.Record{record("a", "1"), record("b", "2"), {Key: []byte("c")}}
+		d.produce(client, "compacted", kept[0], record("b", "1"), record("c", "1"), kept[1], kept[2])
+		d.awaitCompaction(client, kept)
+	},
+	verify: func(d *deployment) {
+		d.expect(d.stored.Compacted)
+		client := d.client()
+		kept := slices.DeleteFunc(d.stored.Compacted, func(r *kgo.Record) bool { return string(r.Key) == "a" })
+		kept = append(kept, d.produce(client, "compacted", kgo.KeyStringRecord("a", "2"))...)
+		d.awaitCompaction(client, kept)
+	},
 }
 
-// transactions leaves a committed, an aborted and an open transaction. The next producer epoch aborts the open one.
-func transactions(d *deployment) func() {
-	d.createTopic("transactions -p 1")
-	var all []*kgo.Record
-	opts := []kgo.Opt{kgo.TransactionalID("writer"), kgo.TransactionTimeout(10 * time.Minute)}
-	client := d.client(opts...)
-	begin := func(value string) {
-		check(d.t, client.BeginTransaction())
-		all = append(all, d.produce(client, "transactions", kgo.StringRecord(value))...)
-	}
-	begin("committed")
-	check(d.t, client.EndTransaction(d.ctx, kgo.TryCommit))
-	begin("aborted")
-	check(d.t, client.EndTransaction(d.ctx, kgo.TryAbort))
-	begin("open")
-	return func() {
-		d.await("last stable offset", all[2].Offset, func() (any, error) {
-			offsets, err := d.admin.ListCommittedOffsets(d.ctx, "transactions")
-			return offsets["transactions"][0].Offset, err
-		})
-		client = d.client(opts...)
-		begin("committed after the upgrade")
+func (d *deployment) awaitCompaction(client *kgo.Client, kept []*kgo.Record) {
+	d.await("obsolete records", 0, func() (any, error) {
+		roll := kgo.KeyStringRecord(fmt.Sprint(len(kept)), "rolls the segment")
+		kept = append(kept, d.produce(client, "compacted", roll)...)
+		return len(d.readThrough(roll)) - len(kept), nil
+	})
+	d.expect(kept)
+	d.stored.Compacted = kept
+}
+
+// transactions leaves a committed, an aborted and an open transaction. The next producer epoch aborts the open one. In
+// an archive it has timed out, since no timeout can exceed 25 days, and the coordinator must abort it by itself.
+var transactions = fixture{
+	level: 1,
+	store: func(d *deployment) {
+		d.createTopic("transactions -p 1")
+		client := d.transactionalClient()
+		d.begin(client, "committed")
 		check(d.t, client.EndTransaction(d.ctx, kgo.TryCommit))
-		d.expect(all)
-		d.expect([]*kgo.Record{all[0], all[3]}, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		d.begin(client, "aborted")
+		check(d.t, client.EndTransaction(d.ctx, kgo.TryAbort))
+		d.begin(client, "open")
+	},
+	verify: func(d *deployment) {
+		stable := d.openTransaction()
+		if d.stored.Expiring {
+			stable += 2 // the record and its marker
+		}
+		d.awaitStableOffset(stable)
+		client := d.transactionalClient()
+		d.begin(client, "committed")
+		check(d.t, client.EndTransaction(d.ctx, kgo.TryCommit))
+		d.expect(d.stored.Transactions)
+		committed := slices.DeleteFunc(slices.Clone(d.stored.Transactions), func(r *kgo.Record) bool {
+			return string(r.Value) != "committed"
+		})
+		d.expect(committed, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		d.begin(client, "open")
+	},
+}
+
+func (d *deployment) transactionalClient() *kgo.Client {
+	timeout := 10 * time.Minute
+	if d.archiving {
+		timeout = 30 * time.Second
 	}
+	d.stored.Expiring = d.archiving
+	return d.client(kgo.TransactionalID("writer"), kgo.TransactionTimeout(timeout))
+}
+
+func (d *deployment) begin(client *kgo.Client, value string) {
+	check(d.t, client.BeginTransaction())
+	d.stored.Transactions = append(d.stored.Transactions, d.produce(client, "transactions", kgo.StringRecord(value))...)
+}
+
+// openTransaction returns the first offset of the transaction that was left open.
+func (d *deployment) openTransaction() int64 {
+	return d.stored.Transactions[len(d.stored.Transactions)-1].Offset
+}
+
+func (d *deployment) awaitStableOffset(want int64) {
+	d.await("last stable offset", want, func() (any, error) {
+		offsets, err := d.admin.ListCommittedOffsets(d.ctx, "transactions")
+		return offsets["transactions"][0].Offset, err
+	})
+}
+
+// deletions leaves a deleted topic, and one that was created again and then trimmed.
+var deletions = fixture{
+	level: 1,
+	store: func(d *deployment) {
+		d.createTopic("gone recreated -p 1")
+		d.produceWords("gone", "old")
+		d.produceWords("recreated", "old old old")
+		run(d.t, d.cli("topic delete gone recreated --yes"))
+		d.createTopic("recreated -p 1")
+		d.produceWords("recreated", "trimmed 0")
+		var start kadm.Offsets
+		start.AddOffset("recreated", 0, 1, -1)
+		d.await("the trim", nil, func() (any, error) {
+			trimmed, err := d.admin.DeleteRecords(d.ctx, start)
+			return nil, errors.Join(err, trimmed.Error())
+		})
+	},
+	verify: func(d *deployment) {
+		topics, err := d.admin.ListTopics(d.ctx)
+		check(d.t, err)
+		if topics.Has("gone") {
+			d.t.Error("a deleted topic is back")
+		}
+		d.produceWords("recreated", fmt.Sprint(d.stored.Round+1))
+		d.consume("recreated", numbers(d.stored.Round+1))
+	},
 }
 
 func (d *deployment) createTopic(args string) {
@@ -108,6 +191,9 @@ func (d *deployment) produce(client *kgo.Client, topic string, records ...*kgo.R
 		r.Topic = topic
 	}
 	check(d.t, client.ProduceSync(d.ctx, records...).FirstErr())
+	for _, r := range records {
+		r.Context = nil // it has no JSON form
+	}
 	return records
 }
 

@@ -5,41 +5,68 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-// A fixture stores one kind of data and returns the function that verifies it after the upgrade.
-type fixture func(*deployment) (verify func())
+// A fixture is one kind of stored data. Its two functions may run in different processes, so they share only
+// deployment.stored.
+type fixture struct {
+	level int // the first feature level that can store it
+	store func(*deployment)
+	// verify checks the data and continues from it. Its next call checks what it has added.
+	verify func(*deployment)
+}
 
-var (
+// contents has what cannot be known about the stored data before it is written.
+type contents struct {
+	Round        int     // how often the fixtures have been verified
+	Batches      []int64 // the first timestamp of each write to the topic "records"
+	Compacted    []*kgo.Record
+	Transactions []*kgo.Record // all records of that topic; the last is in an open transaction
+	Expiring     bool          // the open transaction times out before it is read
+	Schemas      []int         // IDs, in the order of registration
+	TokenID      string
+	TokenHMAC    []byte
+}
+
+func (d *deployment) fixtures() []fixture {
 	// Records come last, so that a kill follows their acknowledgement closely.
-	level1Fixtures = []fixture{configs, users, compactedTopic, groupOffsets, transactions, records}
-	level2Fixtures = slices.Concat([]fixture{acls, shareGroup, connector, streamsStore}, level1Fixtures)
-	level3Fixtures = slices.Concat([]fixture{schemas, pins, maintenance}, level2Fixtures)
-	level4Fixtures = slices.Concat([]fixture{tieredTopic, backups}, level3Fixtures)
-)
+	all := []fixture{
+		tieredTopic, backups, schemas, pins, maintenance, acls, quotas, shareGroup, connector, streamsStore,
+		configs, users, tokens, deletions, compactedTopic, groupOffsets, transactions, records,
+	}
+	return slices.DeleteFunc(all, func(f fixture) bool { return f.level > d.level })
+}
+
+func (d *deployment) store() {
+	for _, f := range d.fixtures() {
+		f.store(d)
+	}
+}
+
+func (d *deployment) verify() {
+	d.awaitFullISR()
+	for _, f := range d.fixtures() {
+		f.verify(d)
+	}
+	d.stored.Round++
+}
+
+var endings = map[string]func(*process.Broker){"stopped": (*process.Broker).Stop, "killed": (*process.Broker).Kill}
 
 func TestStoredData(t *testing.T) {
 	t.Parallel()
-	opensStoredData(t, latest, level4Fixtures, 1, 3)
-}
-
-func TestStoredDataOfOlderReleases(t *testing.T) {
-	t.Parallel()
-	opensStoredData(t, level1, level1Fixtures, 1)
-	opensStoredData(t, level2, level2Fixtures, 1, 3)
-	opensStoredData(t, level3, level3Fixtures, 1, 3)
-	opensStoredData(t, level4, level4Fixtures, 1, 3)
-}
-
-func opensStoredData(t *testing.T, number string, fixtures []fixture, sizes ...int) {
-	now := current(t)
-	endings := map[string]func(*process.Broker){"stop": (*process.Broker).Stop, "kill": (*process.Broker).Kill}
-	for _, nodes := range sizes {
+	for _, nodes := range []int{1, 3} {
 		for name, ending := range endings {
-			t.Run(fmt.Sprintf("%s/%d-node/%s", number, nodes, name), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%d-node/%s", nodes, name), func(t *testing.T) {
 				t.Parallel()
-				deploy(t, release(t, number), nodes, number).handOver(fixtures, ending, now)
+				d := deploy(t, release(t, latest), nodes, latestLevel)
+				d.store()
+				d.end(ending)
+				d.start(current(t))
+				d.verify()
 			})
 		}
 	}
@@ -49,25 +76,14 @@ func opensStoredData(t *testing.T, number string, fixtures []fixture, sizes ...i
 func TestRollback(t *testing.T) {
 	t.Parallel()
 	older := release(t, latest)
-	d := deploy(t, older, 3, latest)
+	d := deploy(t, older, 3, latestLevel)
 	d.awaitFullISR()
 	d.end((*process.Broker).Stop)
 	d.start(current(t))
-	d.handOver(level4Fixtures, (*process.Broker).Kill, older)
-}
-
-// handOver stores the fixtures, ends all processes, and verifies the fixtures with another version.
-func (d *deployment) handOver(fixtures []fixture, ending func(*process.Broker), next version) {
-	var verifiers []func()
-	for _, store := range fixtures {
-		verifiers = append(verifiers, store(d))
-	}
-	d.end(ending)
-	d.start(next)
-	d.awaitFullISR()
-	for _, verify := range verifiers {
-		verify()
-	}
+	d.store()
+	d.end((*process.Broker).Kill)
+	d.start(older)
+	d.verify()
 }
 
 func (d *deployment) awaitFullISR() {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -21,7 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-// Offsets from the first port of a deployment. Brokers take the first nine, as process.Members assigns them.
+// Offsets from the first port of a deployment. Brokers take the first nine, three each.
 const (
 	kafkaPort    = 0
 	httpPort     = 2
@@ -32,52 +33,48 @@ const (
 	portsEach    = 20
 )
 
+// century is how long data is kept where a setting cannot turn expiry off.
+const century = 100 * 365 * 24 * time.Hour
+
 // deployment is a cluster and the processes around it. Its directories and ports outlive a change of version.
 type deployment struct {
 	version
 	t           *testing.T
 	ctx         context.Context
-	dir         string
+	dir         string // the working directory of every process
+	host        string
 	port, nodes int
-	settings    map[string]string
-	registry    bool // whether the brokers serve the schema registry
+	level       int  // the feature level whose settings and fixtures it uses
+	archiving   bool // whether the data will be read long after it was written
+	stored      contents
 	cluster     *process.Cluster
 	apps        []*process.Broker
 	admin       *kadm.Client
 }
 
-// deploy starts v with the settings that the release supports.
-func deploy(t *testing.T, v version, nodes int, release string) *deployment {
-	// Compile before the deadline starts: with a cold build cache it takes minutes.
-	if release != level1 {
-		v.program(t, "counter")
-	}
-	current(t).program(t, "counter")
-	return deployBrokers(t, v, nodes, release)
+// deploy starts v on empty directories.
+func deploy(t *testing.T, v version, nodes, level int) *deployment {
+	d := newDeployment(t, nodes, level, v, current(t))
+	d.start(v)
+	return d
 }
 
-// deployBrokers is deploy for a test without a Streams application.
-func deployBrokers(t *testing.T, v version, nodes int, release string) *deployment {
+// newDeployment starts no process. The versions are those that will run.
+func newDeployment(t *testing.T, nodes, level int, versions ...version) *deployment {
+	if level >= streamsStore.level {
+		for _, v := range versions { // before the deadline starts: with a cold build cache it takes minutes
+			v.program(t, "counter")
+		}
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	d := &deployment{t: t, ctx: ctx, dir: t.TempDir(), nodes: nodes, port: testkit.Ports(t, portsEach)}
-	d.settings = map[string]string{
-		"log.cleaner.backoff.ms": "100", "group.initial.rebalance.delay.ms": "0",
-		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",
-		"sasl.enabled.mechanisms": "SCRAM-SHA-256", "default.replication.factor": fmt.Sprint(nodes),
+	d := &deployment{
+		t: t, ctx: ctx, dir: t.TempDir(), host: "127.0.0.1", port: testkit.Ports(t, portsEach),
+		nodes: nodes, level: level, cluster: &process.Cluster{},
 	}
-	d.registry = release != level1 && release != level2
-	if release != level1 {
-		d.settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-		d.settings["super.users"] = "User:ANONYMOUS"
-	}
-	if release == level4 || release == latest {
-		d.useObjectStores()
-	}
-	d.start(v)
 	t.Cleanup(func() {
 		for _, p := range slices.Concat(d.apps, d.cluster.Brokers) {
-			if t.Failed() {
+			if t.Failed() && p != nil {
 				t.Logf("log of %s:\n%s", p.Name, p.Tail())
 			}
 		}
@@ -86,28 +83,63 @@ func deployBrokers(t *testing.T, v version, nodes int, release string) *deployme
 	return d
 }
 
-func (d *deployment) addr(offset int) string { return fmt.Sprint("127.0.0.1:", d.port+offset) }
+// settings are those of all brokers. Nothing expires, since archives are read years after they were written.
+func (d *deployment) settings() map[string]string {
+	settings := map[string]string{
+		"log.cleaner.backoff.ms": "100", "group.initial.rebalance.delay.ms": "0",
+		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",
+		"sasl.enabled.mechanisms": "SCRAM-SHA-256", "default.replication.factor": fmt.Sprint(d.nodes),
+		"metadata.log.max.record.bytes.between.snapshots": "1024",
 
-func (d *deployment) start(v version) {
-	brokers := process.Members(v.binary, d.nodes, d.port)
+		"log.retention.ms":                "-1",
+		"log.cleaner.delete.retention.ms": fmt.Sprint(century.Milliseconds()),
+		"offsets.retention.minutes":       fmt.Sprint(int64(century.Minutes())),
+	}
+	if d.level >= acls.level {
+		settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+		settings["super.users"] = "User:ANONYMOUS"
+	}
+	if d.level >= tokens.level {
+		settings["delegation.token.secret.key"] = testKey
+		settings["delegation.token.max.lifetime.ms"] = fmt.Sprint(century.Milliseconds())
+		settings["delegation.token.expiry.time.ms"] = fmt.Sprint(century.Milliseconds())
+	}
+	if d.level >= tieredTopic.level {
+		maps.Copy(settings, objectStores)
+	}
+	return settings
+}
+
+func (d *deployment) addr(offset int) string { return fmt.Sprint(d.host, ":", d.port+offset) }
+
+func (d *deployment) brokers(v version) []process.Subject {
+	var places []process.Place
+	for i := range d.nodes {
+		places = append(places, process.Place{Clients: d.addr(3 * i), Peers: d.addr(3*i + 1), HTTP: d.addr(3*i + 2)})
+	}
+	brokers := process.MembersAt(v.binary, places)
 	if d.nodes == 1 {
 		brokers[0] = process.Troupe(v.binary, d.addr(kafkaPort), d.addr(httpPort))
 	}
 	for i, b := range brokers {
 		own := map[string]string{"listeners": "PLAINTEXT://" + b.Addr + ",SASL_PLAINTEXT://" + d.addr(saslPort+i)}
-		if d.registry {
+		if d.level >= schemas.level {
 			own["schema.registry.listeners"] = "http://" + d.addr(registryPort+i)
 			own["schema.registry.allow.anonymous"] = "true"
 		}
 		brokers[i].Command = func(dir string, settings map[string]string) (*exec.Cmd, error) {
 			cmd, err := b.With(own).Command(dir, settings)
 			if err == nil {
-				cmd.Env = environment()
+				cmd.Env, cmd.Dir = environment(), d.dir
 			}
 			return cmd, err
 		}
 	}
-	cluster, err := process.StartAll(brokers, d.dir, d.settings)
+	return brokers
+}
+
+func (d *deployment) start(v version) {
+	cluster, err := process.StartAll(d.brokers(v), d.dir, d.settings())
 	check(d.t, err)
 	d.version, d.cluster, d.admin = v, cluster, kadm.NewClient(d.client())
 	d.await("number of brokers", d.nodes, func() (any, error) {
@@ -118,6 +150,7 @@ func (d *deployment) start(v version) {
 
 // startApp starts a process that serves HTTP on the given port.
 func (d *deployment) startApp(name string, port int, cmd *exec.Cmd) *process.Broker {
+	cmd.Dir = d.dir
 	command := func(string, map[string]string) (*exec.Cmd, error) { return cmd, nil }
 	subject := process.Subject{Name: name, Addr: d.addr(port), Command: command}
 	app, err := process.Start(subject, filepath.Join(d.dir, name), nil)
@@ -140,7 +173,9 @@ func (d *deployment) end(how func(*process.Broker)) {
 	for _, group := range [][]*process.Broker{d.apps, d.cluster.Brokers} {
 		var ending sync.WaitGroup
 		for _, p := range group {
-			ending.Go(func() { how(p) })
+			if p != nil {
+				ending.Go(func() { how(p) })
+			}
 		}
 		ending.Wait()
 	}

@@ -35,7 +35,11 @@
 //
 // # Stored data
 //
-// In TestStoredData a release writes data and is stopped or killed. The current binary then starts on the same
+// In TestStoredData the latest release writes data and is stopped or killed. The current binary then starts on the same
 // directories, must return the same data, and must continue from it. Add a fixture for each new kind of stored data.
-// TestRollback goes the other way. `make compat-older` runs the tests whose names end in OlderReleases.
+// TestRollback goes the other way.
+//
+// TestArchives does the same for feature levels 1 to 4, with the directories in testdata/archives. They start at new
+// paths and addresses, as after a reboot. After a change to what their fixtures store, have the releases write them
+// again with `make archives`.
 package releases

@@ -23,10 +23,8 @@ var (
 
 // addServers adds what a broker, a Connect worker and a Streams application serve after they have done some work.
 func (f facts) addServers(t *testing.T, v version, known, literals facts) {
-	d := deploy(t, v, 1, level3)
-	for _, store := range level3Fixtures {
-		store(d)
-	}
+	d := deploy(t, v, 1, 3)
+	d.store()
 	missing := func(metric string) bool { return !f["metric "+metric] }
 	for range 100 { // some metrics are published shortly after the work that they count
 		for _, port := range servers {

@@ -13,13 +13,9 @@ import (
 	"testing"
 )
 
-// The release that introduced each feature level.
 const (
-	level1 = "0.1.0"
-	level2 = "0.2.0"
-	level3 = "0.3.0"
-	level4 = "0.4.0"
-	latest = "0.5.0"
+	latest      = "0.5.0"
+	latestLevel = 5
 )
 
 // version is a release or the current tree.
