@@ -40,7 +40,8 @@ func TestTheFirstReleasesMetadataIsUpgraded(t *testing.T) {
 		if err := errors.Join(os.Mkdir(filepath.Dir(link), 0o700), os.Link(names[1], link)); err != nil {
 			t.Fatal(err)
 		}
-		cfg := raft.Config{ID: MemberID(directory), FS: s.cfg.FS, Files: s.cfg.Files, Dir: alone, Logger: slog.Default()}
+		id := MemberID(directory)
+		cfg := raft.Config{ID: id, FS: s.cfg.FS, Files: s.cfg.Files, Dir: alone, Logger: slog.Default()}
 		if _, _, err := raft.Open(cfg, nil); err != nil {
 			t.Errorf("start %d: %v", start, err)
 		}

@@ -104,7 +104,8 @@ func (keys Keys) Review(settings Settings, config Config) (found []Finding) {
 			if len(key.Values) > 0 {
 				message += " unless it is " + strings.Join(key.Values, " or ")
 			}
-			found = append(found, Finding{Key: name, Message: message + ". " + key.Doc, Refused: true, Stops: key.Removed})
+			message += ". " + key.Doc
+			found = append(found, Finding{Key: name, Message: message, Refused: true, Stops: key.Removed})
 		}
 	}
 	return found

@@ -23,6 +23,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/node/internal/health"
 	"github.com/troupe-broker/troupe/cmd/node/internal/limits"
 	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
+	"github.com/troupe-broker/troupe/cmd/node/internal/upgrade"
 	"github.com/troupe-broker/troupe/group"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -195,7 +196,7 @@ func Build(e env.Env, c Config) (*Node, error) {
 	}
 	n.self = peer.Identity{
 		Cluster: n.id.cluster, Node: n.id.node, Directory: n.metadata.meta.DirectoryID, Incarnation: newIncarnation(e.Rand), Reached: n.settings.Peer.Reached,
-		Features: []string{featureUpgrades},
+		Features: []string{upgrade.Feature},
 	}
 	n.system = actors.NewSystem(actors.Config{
 		Address: n.self.Address(), Env: e, Dispatcher: c.Dispatcher, Logger: n.log, OnFailure: n.actorFailed, OnDeadLetter: c.OnDeadLetter, Trace: c.OnDeliver,

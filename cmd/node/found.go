@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/node/internal/upgrade"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
@@ -49,7 +50,7 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 	f.newID = c.newClusterID(e.Rand)
 	f.voters, _ = config.ParseVoters(c.Settings.String("controller.quorum.voters")) // validated
 	f.self = peer.Identity{Node: c.Settings.NodeID, Directory: NewID(e.Rand), Incarnation: newIncarnation(e.Rand), Reached: p.Reached}
-	f.self.Features = []string{featureUpgrades}
+	f.self.Features = []string{upgrade.Feature}
 	if c.restores() {
 		f.self.Cluster = peer.RestoringID(c.Restore)
 	}

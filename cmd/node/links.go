@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
+	"github.com/troupe-broker/troupe/cmd/node/internal/upgrade"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/transport/native"
@@ -301,7 +302,7 @@ func (k *keeper) changed(ctx *actors.Context, m *peer.Changed) {
 		ctx.Send(k.gossip, meet{m.Node})
 	}
 	news := &cluster.LinkChanged{Node: m.Node, Member: k.members[m.Node], Up: m.Up, Gone: m.End == peer.EndedGone}
-	news.Earlier = m.Up && isEarlierRelease(m.Peer.Features)
+	news.Earlier = m.Up && upgrade.IsEarlierRelease(m.Peer.Features)
 	if !m.Up && m.End == peer.EndedDuplicate {
 		news.Taken = m.Why
 	}

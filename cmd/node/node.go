@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/node/internal/upgrade"
 	"github.com/troupe-broker/troupe/transport/httpd"
 	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/kafka"
@@ -68,7 +69,9 @@ func startOnce(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
 	if err := tryPorts(ctx, &c); err != nil {
 		return nil, err
 	}
-	c.upgrading, err = checkUpgrade(ctx, e, c.Settings)
+	self := peer.Identity{Node: c.Settings.NodeID, Directory: NewID(e.Rand), Incarnation: newIncarnation(e.Rand)}
+	starting := upgrade.Node{Env: e, Settings: c.Settings, Self: self, LastAddresses: lastAddresses}
+	c.upgrading, err = starting.Check(ctx)
 	if err != nil {
 		return nil, err
 	}

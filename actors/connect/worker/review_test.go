@@ -46,10 +46,10 @@ func TestAStoredConnectorFailsWithTheStepForARemovedValue(t *testing.T) {
 		t.Fatal(err)
 	}
 	plugin := connect.Plugin{Class: "sink", Keys: connect.Removed("Delete it.", "lossy=false")}
-	converter := connect.ConverterPlugin{Class: "c", Keys: plugin.Keys}
+	converters := []connect.ConverterPlugin{{Class: "c", Keys: plugin.Keys}}
 	w := &Worker{secrets: secrets, Config: Config{
 		Log: slog.Default(), Settings: Settings.Filled(nil),
-		Plugins: connect.Plugins{Converters: []connect.ConverterPlugin{converter}, Connectors: []connect.Plugin{plugin}},
+		Plugins: connect.Plugins{Converters: converters, Connectors: []connect.Plugin{plugin}},
 	}}
 	for _, key := range []string{"lossy", "value.converter.lossy"} {
 		for value, fails := range map[string]bool{"true": true, "false": false} {
