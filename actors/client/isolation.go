@@ -21,9 +21,14 @@ func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (
 	return d.take(nil, math.MaxInt)
 }
 
-// DecodeInSteps decodes a successful fetch as a consumer sees it, and returns the offset of the next fetch. It calls
-// visit with a few records at a time, which are valid until that returns. It returns record.ErrTooLarge for a batch
-// that decompresses to more than batchMax bytes.
+// Decode returns the records of a successful fetch as a consumer sees them, and the offset of the next fetch.
+func Decode(m *protocol.RecordsFetched) (records []protocol.Record, next int64, err error) {
+	records, rest, err := decode(m.Batches, m.Offset, m.Aborted)
+	return records, min(m.Next, rest), err
+}
+
+// DecodeInSteps is Decode within a bound on memory. It calls visit with a few records at a time, which are valid until
+// that returns. It returns record.ErrTooLarge for a batch that decompresses to more than batchMax bytes.
 func DecodeInSteps(m *protocol.RecordsFetched, batchMax int, visit func([]protocol.Record) error,
 ) (next int64, _ error) {
 	const stepRecords, stepBytes = 1024, 1 << 20

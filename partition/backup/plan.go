@@ -29,6 +29,9 @@ type Lack = status.Lack
 // PlannedTopic is a topic that a restore creates.
 type PlannedTopic = status.PlannedTopic
 
+// Newer is what the backup has from after a restore point. What is newer than Latest is not in the backup at all.
+type Newer = status.Newer
+
 // NewerTopic is a topic that has changed after a restore point.
 type NewerTopic = status.NewerTopic
 
