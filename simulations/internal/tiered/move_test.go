@@ -1,9 +1,9 @@
 package tiered
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -57,11 +57,13 @@ func (w *world) awaitMove(state status.MoveState) {
 
 func (w *world) awaitHealthy(nodes ...int) {
 	w.Helper()
-	testkit.Until(w, "the nodes are writable, and report no problem", func() bool {
-		return !slices.ContainsFunc(nodes, func(n int) bool {
-			s := w.status(n)
-			return !s.Writable || len(s.Problems) > 0
-		})
+	testkit.Eventually(w, func() error {
+		for _, n := range nodes {
+			if s := w.status(n); !s.Writable || len(s.Problems) > 0 {
+				return fmt.Errorf("node %d is writable: %t, and has the problems %+v", n, s.Writable, s.Problems)
+			}
+		}
+		return nil
 	})
 }
 

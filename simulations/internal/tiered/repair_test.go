@@ -2,6 +2,7 @@ package tiered
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,6 +69,29 @@ func TestALostStoreIsRefilledFromTheBackup(t *testing.T) {
 			w.awaitPoint()
 		})
 	}
+}
+
+// The maintainer moves the missing chunks back into a page while their repair reads the backup.
+func TestChunksBelowAnIntactPageAreRepaired(t *testing.T) {
+	w := filled(t, append(withBackup(t), troupetest.Set("remote.log.manager.task.interval.ms", "10"))...)
+	w.produce(numbered(300, 6000)...)
+	w.awaitRemoteOnly()
+	testkit.Until(w, "there is a page", func() bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(w.objects())), func(path string) bool {
+			return strings.HasSuffix(path, ".page.json.gz")
+		})
+	})
+	w.awaitPoint()
+	w.Stop(1)
+	chunks, err := filepath.Glob(filepath.Join(w.bucket, "topics", "*", "*.log"))
+	w.must(err)
+	for _, path := range chunks {
+		w.must(os.Remove(path))
+	}
+	w.Restart(1)
+	w.produce(numbered(6000, 6010)...)
+	w.awaitRepair()
+	w.expect(0, 6010)
 }
 
 func TestAStoreFromAnEarlierCopyServesNoDeletedRecord(t *testing.T) {

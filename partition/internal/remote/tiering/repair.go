@@ -107,6 +107,17 @@ func (r Repair) Change(chunks []Extent, epochs format.Epochs, now int64) Replace
 	return change
 }
 
+// PageOver returns the first page of the root that has offsets of some neighbouring extents, and is none of them.
+func (h *Head) PageOver(extents []Extent) (Extent, bool) {
+	end := extents[len(extents)-1].End
+	for _, e := range h.Extents[Find(h.Extents, extents[0].Base):] {
+		if e.Base < end && e.IsPage() && !slices.Contains(extents, e) {
+			return e, true
+		}
+	}
+	return Extent{}, false
+}
+
 // learnEpochs adds those of records that were lost.
 func (h *Head) learnEpochs(learned format.Epochs) {
 	list := learned.All()

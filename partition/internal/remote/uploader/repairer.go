@@ -179,15 +179,15 @@ func (r *repairer) repair(h *tiering.Head, first, last int, kind bucket.Kind, th
 	bucket.Steps(func(err error) {
 		e, now := h.Extents[first], r.Catalog.State().Catalog.Head(h.Partition)
 		switch {
+		case err == nil && len(plan.Old) > 0:
+			r.replace(h.Partition, plan.Change(chunks, log.Head().LeaderEpochs(), r.ctx.Now().UnixMilli()), then)
 		case now == nil || !slices.Contains(now.Extents, e): // it was garbage
 			then(true, nil)
 		case err != nil:
 			then(false, &bucket.Error{Kind: kind, Reason: fmt.Sprintf(
 				"offsets %d to %d cannot be repaired from the backup: %v", max(e.Base, h.Start), e.End-1, err)})
-		case len(plan.Old) == 0:
-			r.edit(now, tiering.Ticket{}, tiering.Expire{Start: plan.From}, then)
 		default:
-			r.replace(now, plan.Change(chunks, log.Head().LeaderEpochs(), r.ctx.Now().UnixMilli()), then)
+			r.edit(now, tiering.Ticket{}, tiering.Expire{Start: plan.From}, then)
 		}
 	}, r.openBackup, func(done func(error)) {
 		var err error
@@ -292,7 +292,25 @@ func (r *repairer) copyChunk(
 	})
 }
 
-func (r *repairer) replace(h *tiering.Head, change tiering.Replace, then func(bool, error)) {
+// replace commits a repair, unless its old extents have become garbage. The maintainer may have moved them into a page
+// meanwhile, and would do so during every new attempt. So that page is expanded, and the uploaded chunks are kept.
+func (r *repairer) replace(tp protocol.TopicPartition, change tiering.Replace, then func(bool, error)) {
+	h := r.Catalog.State().Catalog.Head(tp)
+	if h == nil {
+		then(true, nil)
+		return
+	}
+	page, sealed := h.PageOver(change.Old)
+	if sealed {
+		r.expand(h, page, func(applied bool, err error) {
+			if !applied {
+				then(false, err)
+				return
+			}
+			r.replace(tp, change, then)
+		})
+		return
+	}
 	r.edit(h, r.ticket, change, func(applied bool, err error) {
 		if applied {
 			sum := tiering.Summarize(change.New)
