@@ -156,7 +156,7 @@ func startExampleWorker(t *testing.T) exampleShell {
 func reserveDevPorts(t *testing.T) (port int, flags string) {
 	port = testkit.Ports(t, 21) // the peer port is port+20
 	flags = fmt.Sprintf("--port %d", port)
-	for i, listener := range []string{"http", "console", "registry", "catalog", "native"} {
+	for i, listener := range []string{"http", "console", "registry", "catalog"} {
 		flags += fmt.Sprintf(" --%s-port %d", listener, port+1+i)
 	}
 	return port, flags
