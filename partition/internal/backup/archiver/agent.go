@@ -329,6 +329,8 @@ func (a *agent) offer(s *session, failure error) *response {
 		case failure != nil:
 			o.Failure = failure.Error()
 			o.StoreFailed = true
+		case m.retried != nil && d != nil && d.retries > retriesMax: // with slow reads, no session has its last retry
+			o.Failure = m.retried.Error()
 		default:
 			o.Failure = "its upload has not caught up"
 			o.Behind = true

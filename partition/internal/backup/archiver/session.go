@@ -58,6 +58,7 @@ type marked struct {
 
 	upload  uploadState
 	retries int   // Invariant: retries <= retriesMax.
+	retried error // of the last read that was to be repeated
 	err     error // Invariant: it never becomes nil again.
 }
 

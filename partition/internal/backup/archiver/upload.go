@@ -239,6 +239,7 @@ func (a *agent) apply(p *plan, w *work) {
 		p.more = true
 	case m.retries < retriesMax && (uploader.Outdated(w.err) || errors.Is(w.err, fs.ErrNotExist) || progress):
 		m.retries++
+		m.retried = w.err
 		p.more = true
 		w.noteRetry()
 	default:
