@@ -80,11 +80,17 @@ type FS interface {
 	// ReadDir lists a directory ("." is the root), sorted by name.
 	ReadDir(name string) ([]Entry, error)
 	Stat(name string) (Entry, error)
+	// SetModTime replaces the time of a file's last write. It need not be durable.
+	SetModTime(name string, at time.Time) error
 	// SyncDir makes the entries of the directory durable ("." is the root).
 	SyncDir(name string) error
 	// SyncAll makes everything written so far through this FS durable at once (syncfs), or returns ErrUnsupported: also once it has failed,
 	// after which only the Sync of a file tells what became of that.
 	SyncAll() error
+	// RepairFailedWrites writes again what the page cache has of a file and the disk lacks, from a byte on, and returns
+	// how many bytes it wrote. Linux keeps the pages of a failed write cached and clean, also for the next process, and
+	// no sync writes them. So recovery must call this before it reads anything that is not known to be durable.
+	RepairFailedWrites(name string, from int64) (int64, error)
 	// Lock takes the exclusive lock named name, held until the Closer is closed or the process ends. ErrLocked if it is held.
 	Lock(name string) (io.Closer, error)
 	// Space tells the bytes available to us and the bytes of the whole file system.

@@ -24,6 +24,7 @@ const (
 	JournalUnsynced
 	JournalUndrained
 	JournalNotReplayed
+	TrustCachedPages
 	JournalGoesOn
 	DrainAlone
 	ReleaseEarly
@@ -196,6 +197,7 @@ var Table = []Entry{
 	{JournalUnsynced, "journal-unsynced", "a frame of the flush journal is not synced"},
 	{JournalUndrained, "journal-undrained", "a file of the flush journal is filled anew before the segments are synced"},
 	{JournalNotReplayed, "journal-not-replayed", "a start does not give the logs what the flush journal holds of them"},
+	{TrustCachedPages, "trust-cached-pages", "recovery takes the cached pages of a failed write for stored"},
 	{JournalGoesOn, "journal-goes-on", "the flush journal is filled anew although a sync of a segment failed"},
 	{DrainAlone, "drain-alone", "a file of the flush journal is free before the syncs beside its drain have ended"},
 	{ReleaseEarly, "release-early", "a batch's buffer is given back before it is written (KAFKA-15653)"},

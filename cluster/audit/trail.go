@@ -115,6 +115,9 @@ func endOf(fsys env.FS, p part) (hash [sha256.Size]byte, err error) {
 // for the others, of which no entry has one: so nothing behind the first zero counts. Other damage stays where it is, for Verify to find.
 // The file stays open if there is a head.
 func (t *Trail) resume(p *part) (torn int64, err error) {
+	if _, err := t.fs.RepairFailedWrites(p.name, max(0, p.size-writeMax)); err != nil {
+		return 0, err
+	}
 	if t.file, err = t.fs.Open(p.name, true); err != nil {
 		return 0, err
 	}

@@ -229,6 +229,27 @@ func (m *memFS) OpenDurable(name string) (env.DurableFile, error) {
 	return env.SyncEach(m.Open(name, true))
 }
 
+// setClock sets the modification time of what is written from now on.
+func (m *memFS) setClock(unixMillis int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.now = time.UnixMilli(unixMillis)
+}
+
+func (m *memFS) SetModTime(name string, at time.Time) error {
+	f, err := m.Open(name, false)
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	f.(*memFile).n.modTime = at
+	m.mu.Unlock()
+	return f.Close()
+}
+
+// RepairFailedWrites has nothing to do: a failed sync leaves its bytes dirty here.
+func (m *memFS) RepairFailedWrites(string, int64) (int64, error) { return 0, nil }
+
 func (m *memFS) SyncAll() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -22,6 +22,9 @@ func (r *recovery) openUnclean() error {
 	if err != nil {
 		return err
 	}
+	if err := r.repairFailedWrites(k, pos); err != nil {
+		return err
+	}
 	for i := range k + 1 {
 		r.adopt(i)
 	}

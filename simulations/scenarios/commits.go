@@ -12,8 +12,8 @@ import (
 
 var commitsPartition = protocol.TopicPartition{Topic: protocol.TopicID{15: 1}}
 
-// commitLog is StorageLog with a journal. Commits, flushes and drains run in any order, and every life of the process
-// ends in a power loss.
+// commitLog is StorageLog with a journal. Commits, flushes and drains run in any order, and a life of the process
+// ends in a power loss, unless a disk operation has failed.
 func commitLog(seed uint64, trace io.Writer) *sim.World {
 	r := newStorageRun(seed, trace, func(*sim.Disk) {})
 	r.dir, r.os, r.commits = storage.DirName(commitsPartition), false, &commitRun{storageRun: r, size: 12 << 10}

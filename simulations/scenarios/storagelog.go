@@ -384,7 +384,7 @@ func (r *storageRun) truncate() error {
 // end ends a life: cleanly, by kill -9 or by power loss.
 func (r *storageRun) end() {
 	if r.commits != nil || r.process.Dead() {
-		if r.commits != nil || r.rng.Chance(0.7) {
+		if r.commits != nil && r.host.Disk.Injected == 0 || r.rng.Chance(0.7) {
 			r.process.PowerLoss(sim.DrawCrash(r.rng))
 		} else {
 			r.process.Kill()

@@ -159,12 +159,15 @@ func torn(c Crash, old, now *page) *page {
 	return &mixed
 }
 
-// processDied is kill -9: the cache stays, locks are free, and pages that the kernel failed to write are dropped. It reports whether
-// there were such pages.
+// evictionChance is that of a file losing the cached pages of a failed write between two processes.
+const evictionChance = 0.25
+
+// processDied is kill -9: locks are free, and the cache stays. As on Linux, that includes the pages of failed writes,
+// unless memory pressure evicts them. It reports whether it did.
 func (d *Disk) processDied() (dropped bool) {
 	clear(d.locks)
 	d.root.walk("", func(name string, n *inode) {
-		if n.ghost != nil {
+		if slices.Contains(n.ghost, true) && d.faults.Chance(evictionChance) {
 			n.dropGhosts()
 			dropped = true
 			d.world.Trace.Printf("%s: the cache drops pages of %s that could not be written", d.name, name)

@@ -34,6 +34,7 @@ func (p *page) copy() *page {
 type Disk struct {
 	world     *World
 	name      string
+	now       func() time.Time // the wall clock of its host
 	root      *inode
 	inodes    int64
 	rules     []*Rule
@@ -54,8 +55,8 @@ type Disk struct {
 	Injected int64
 }
 
-func newDisk(w *World, name string) *Disk {
-	d := &Disk{world: w, name: name, faults: w.Stream(name + "/faults"), writeback: w.Stream(name + "/writeback"), Writeback: 0.02}
+func newDisk(w *World, name string, now func() time.Time) *Disk {
+	d := &Disk{world: w, name: name, now: now, faults: w.Stream(name + "/faults"), writeback: w.Stream(name + "/writeback"), Writeback: 0.02}
 	d.locks = map[string]*Process{}
 	d.root = d.newDir()
 	return d
@@ -129,8 +130,6 @@ func (d *Disk) newDir() *inode {
 	n.dir, n.entries, n.durable = true, map[string]*inode{}, map[string]*inode{}
 	return n
 }
-
-func (d *Disk) now() time.Time { return Epoch.Add(d.world.now) }
 
 // write puts b at off into the cache.
 func (n *inode) write(b []byte, off int64) {

@@ -177,6 +177,39 @@ func TestFailedSyncLosesItsPages(t *testing.T) {
 	}
 }
 
+func TestPagesOfAFailedSyncOutliveTheProcessUntilTheyAreRepaired(t *testing.T) {
+	kept := 0
+	for seed := range uint64(20) {
+		h, p, f := newTestDisk(t, seed)
+		file := create(t, f, "a", "old")
+		must(t, errors.Join(file.Sync(), f.SyncDir(".")))
+		h.Disk.Inject(&Rule{Op: OpSync, Pattern: "a", Times: 1, Effect: EIO})
+		_, err := file.WriteAt([]byte("new"), 0)
+		must(t, err)
+		if err := file.Sync(); !errors.Is(err, syscall.EIO) {
+			t.Fatalf("sync: %v", err)
+		}
+		want := "old"
+		if evicted := p.Kill(); !evicted {
+			want = "new"
+			kept++
+		}
+		f = root(t, h.Boot())
+		must(t, f.SyncAll())
+		if stored, _ := h.Disk.Durable("data/a"); content(t, f, "a") != want || string(stored) != "old" {
+			t.Fatalf("seed %d: the cache has %q, the disk %q", seed, content(t, f, "a"), stored)
+		}
+		_, err = f.RepairFailedWrites("a", 0)
+		must(t, err)
+		if stored, _ := h.Disk.Durable("data/a"); string(stored) != want {
+			t.Fatalf("seed %d: after the repair the disk has %q, not %q", seed, stored, want)
+		}
+	}
+	if kept == 0 || kept == 20 {
+		t.Errorf("the pages were kept for %d of 20 seeds", kept)
+	}
+}
+
 func TestAfterAFailedSyncAllEachFileTellsOfItself(t *testing.T) {
 	h, _, f := newTestDisk(t, 1)
 	clean := create(t, f, "clean", "x")

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
 )
@@ -269,6 +270,17 @@ func (f *filesystem) Stat(name string) (out env.Entry, err error) {
 	return out, err
 }
 
+// SetModTime implements env.FS.
+func (f *filesystem) SetModTime(name string, at time.Time) error {
+	return f.op(OpStat, name, func() error {
+		n, err := f.find(OpStat, name)
+		if err == nil {
+			n.mtime = at
+		}
+		return err
+	})
+}
+
 // SyncDir implements env.FS.
 func (f *filesystem) SyncDir(name string) error {
 	return f.op(OpSyncDir, name, func() error {
@@ -312,6 +324,29 @@ func (f *filesystem) SyncAll() error {
 		})
 		return nil
 	})
+}
+
+// RepairFailedWrites implements env.FS. It is a disk operation only if there is something to write.
+func (f *filesystem) RepairFailedWrites(name string, from int64) (repaired int64, err error) {
+	f.mayBlock("repair", name)
+	n, err := f.find(OpOpen, name)
+	if err != nil {
+		return 0, err
+	}
+	if f.p != nil && f.p.dead {
+		return 0, errDead
+	}
+	for i := int(from / pageSize); i < len(n.cache.pages); i++ {
+		if n.isGhost(i) {
+			n.writable(i)
+			repaired += pageSize
+		}
+	}
+	if repaired == 0 {
+		return 0, nil
+	}
+	h := &file{f: f, n: n, name: name, write: true}
+	return repaired, h.Sync()
 }
 
 type lock struct {

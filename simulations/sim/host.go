@@ -61,7 +61,7 @@ func (w *World) NewHost(name string) *Host {
 		World: w, Name: name, Timing: DefaultTiming,
 		sched: w.Stream(name + "/sched"), clock: w.Stream(name + "/clock"), work: w.Stream(name + "/work"), chance: w.Stream(name + "/rand"),
 	}
-	h.Disk = newDisk(w, name)
+	h.Disk = newDisk(w, name, h.wall)
 	w.hosts = append(w.hosts, h)
 	return h
 }
@@ -151,7 +151,7 @@ func (p *Process) die(how string) {
 	}
 }
 
-// Kill is kill -9: the page cache survives, except pages that failed to be written. It reports whether there were such.
+// Kill is kill -9: the page cache survives. It reports whether pages that failed to be written were evicted.
 func (p *Process) Kill() (dropped bool) {
 	p.die("kill")
 	p.atOp = false
@@ -275,7 +275,9 @@ func (p *Process) Working() bool { return p.offloaded > 0 }
 type clock struct{ p *Process }
 
 // Now is the wall clock: skewed and drifting, without a monotonic part.
-func (c clock) Now() time.Time { return Epoch.Add(c.p.Host.Skew + c.p.Host.local()) }
+func (c clock) Now() time.Time { return c.p.Host.wall() }
+
+func (h *Host) wall() time.Time { return Epoch.Add(h.Skew + h.local()) }
 
 // Mono starts anywhere.
 func (c clock) Mono() time.Duration { return c.p.origin + c.p.Host.local() }

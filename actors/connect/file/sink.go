@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
+	"github.com/troupe-broker/troupe/actors/env/osenv"
 )
 
 type sink struct {
@@ -35,6 +36,9 @@ func (s *sink) open() (err error) {
 	}
 	info, err := s.file.Stat()
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return err
+	}
+	if _, err := osenv.RepairFailedWrites(s.path); err != nil {
 		return err
 	}
 	last := make([]byte, 1)

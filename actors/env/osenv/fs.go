@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
 )
@@ -168,6 +169,10 @@ func (r *rooted) Stat(name string) (env.Entry, error) {
 		return env.Entry{}, err
 	}
 	return entryOf(path.Base(name), info), nil
+}
+
+func (r *rooted) SetModTime(name string, at time.Time) error {
+	return r.root.Chtimes(filepath.FromSlash(name), time.Time{}, at)
 }
 
 func entryOf(name string, info fs.FileInfo) env.Entry {

@@ -32,6 +32,9 @@ func (f *file) Sync() error { return f.f.Sync() }
 // lockRecords has nothing to do: there flock is in the way of a JVM's locks, too.
 func lockRecords(*os.File) error { return nil }
 
+// repairFailedWrites has nothing to do: macOS drops the pages of a failed write, and FreeBSD keeps them dirty.
+func repairFailedWrites(func(flag int) (*os.File, error), int64) (int64, error) { return 0, nil }
+
 func syncAll(*os.File) error { return env.ErrUnsupported }
 
 // OpenDurable implements env.FS.

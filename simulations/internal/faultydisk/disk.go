@@ -1,10 +1,11 @@
 //go:build linux
 
-// Package faultydisk mounts file systems whose device can hang. It needs root, /dev/fuse, loop devices and mkfs.ext4.
-// A hang ends by itself, and the device fails when the process that serves it ends.
+// Package faultydisk mounts file systems whose device can hang or fail writes. It needs root, /dev/fuse, loop
+// devices and mkfs.ext4. A hang ends by itself, and the device fails when the process that serves it ends.
 package faultydisk
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,8 @@ const (
 type Disk struct {
 	fs.Inode
 	content   []byte
-	hangsTill atomic.Int64 // Unix nanoseconds
+	hangsTill atomic.Int64           // Unix nanoseconds
+	failing   atomic.Pointer[[]byte] // writes that contain these bytes fail
 	server    *fuse.Server
 	Path      string // of the mounted file system
 }
@@ -70,7 +72,7 @@ func Mount(path string, size int) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return d, command("mount", "-o", "loop,noinit_itable", image, path)
+	return d, d.mount()
 }
 
 // Close needs all users of the file system to have ended.
@@ -89,8 +91,26 @@ func (d *Disk) Close() error {
 // Hang makes all I/O wait. That ends by itself.
 func (d *Disk) Hang(span time.Duration) { d.hangsTill.Store(time.Now().Add(span).UnixNano()) }
 
-// Heal ends a hang.
-func (d *Disk) Heal() { d.Hang(0) }
+// FailWrites makes the writes fail that contain mark, which spares the file system's own journal.
+func (d *Disk) FailWrites(mark []byte) { d.failing.Store(&mark) }
+
+// Heal ends a hang and the failure of writes.
+func (d *Disk) Heal() {
+	d.Hang(0)
+	d.failing.Store(nil)
+}
+
+// Remount empties the page cache. It needs all users of the file system to have ended.
+func (d *Disk) Remount() error {
+	if err := command("umount", d.Path); err != nil {
+		return err
+	}
+	return d.mount()
+}
+
+func (d *Disk) mount() error {
+	return command("mount", "-o", "loop,noinit_itable", filepath.Join(d.Path+".device", imageName), d.Path)
+}
 
 func (d *Disk) awaitEndOfHang() {
 	for time.Now().UnixNano() < d.hangsTill.Load() {
@@ -120,6 +140,9 @@ func (d *Disk) Read(_ context.Context, _ fs.FileHandle, dst []byte, off int64) (
 // Write implements fs.NodeWriter.
 func (d *Disk) Write(_ context.Context, _ fs.FileHandle, data []byte, off int64) (uint32, syscall.Errno) {
 	d.awaitEndOfHang()
+	if mark := d.failing.Load(); mark != nil && bytes.Contains(data, *mark) {
+		return 0, syscall.EIO
+	}
 	return uint32(copy(d.content[min(int(off), len(d.content)):], data)), 0
 }
 
