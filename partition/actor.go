@@ -235,7 +235,10 @@ func (a *replicaActor) write(ctx *actors.Context) {
 		return
 	}
 	if len(out.Batches) > 0 {
-		err := a.append(ctx, out)
+		err := a.checkSpace(out, false)
+		if err == nil {
+			err = a.append(ctx, out, time.Time{})
+		}
 		if a.noteWrite(ctx, false, err); err != nil {
 			clean := isRefusal(err) && a.log.EndOffset() == out.Begin
 			a.machine.NotAppended(protocol.Fault{Code: protocol.KafkaStorageError, Reason: err.Error()}, clean, out)

@@ -55,6 +55,7 @@ func newStage(t *testing.T, config protocol.LogConfig) *stage {
 	directory := &place{
 		tails: s.tails, fs: files, files: storage.NewFiles(files, 0), host: hostPID, flusher: flusherPID, node: 1,
 		producerExpiry: func() time.Duration { return s.expiry }, meter: &DiskMeter{},
+		intake: &intake{tails: s.tails},
 	}
 	out := openAll(directory, slog.New(slog.DiscardHandler),
 		[]opening{{tp: tp0, lead: &l, config: &config, create: true}})[0]
@@ -517,7 +518,7 @@ func TestARefusedFlushHoldsUpNothingThatFreesTheDisk(t *testing.T) {
 	for name, msg := range map[string]any{"retention": nil, "deletion": dropLog{why: topicDeleted}, "move or stop": closeLog{why: movesAway}} {
 		t.Run(name, func(t *testing.T) {
 			config := diskConfig()
-			config.SegmentBytes, config.RetentionTime = 100, time.Millisecond
+			config.SegmentBytes, config.RetentionBytes = 100, 60
 			s := newStage(t, config)
 			refuse := func(effects []actortest.Effect) {
 				for _, m := range actortest.Messages(effects) {

@@ -60,6 +60,9 @@ func (h *Host) walk(ctx *actors.Context, w walkStep) {
 	h.prune.due = true
 	for _, d := range h.dirs {
 		d.due = d.due || d.changed // also what could not be written the last time
+		if w.retain && d.place != nil {
+			d.place.files.ForgetChecks()
+		}
 	}
 }
 

@@ -17,6 +17,10 @@ func (k *keeper) beginRound(ctx *actors.Context, m *cleaner.BeginRound, hw int64
 		return
 	}
 	k.rounding = m
+	if m.Roll && k.ending == serving && k.config.Compact && k.log.Roll() == nil { // a flush reports a failed log
+		m.UpTo, k.moved = k.log.EndOffset(), true
+		k.touch(ctx)
+	}
 	if k.ending == serving && k.log.Replaceable() < m.UpTo {
 		k.flush(ctx)
 	}

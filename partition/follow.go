@@ -269,10 +269,13 @@ func (a *replicaActor) copy(ctx *actors.Context, m *replication.Pulled) error {
 		return err
 	}
 	if len(out.Batches) > 0 {
-		if err := a.append(ctx, out); err != nil {
+		if err := a.appendCopies(ctx, m.Age); err != nil {
 			clean := isRefusal(err) && a.log.EndOffset() == out.Begin
 			if a.machine.NotAppended(protocol.Fault{}, clean, out); !clean {
 				a.fail(ctx, err)
+			} else { // a deletion waits for this replica, and frees its disk
+				a.machine.Heard(m.LeaderEpoch, m.HighWatermark)
+				a.followStart(m)
 			}
 			return err
 		}
@@ -284,11 +287,28 @@ func (a *replicaActor) copy(ctx *actors.Context, m *replication.Pulled) error {
 	a.machine.Heard(m.LeaderEpoch, m.HighWatermark)
 	a.moved = a.moved || a.matchedEpoch != m.LeaderEpoch && !a.handle.View().InSync // see Host.joinsUncompared
 	a.matchedEpoch, a.conflict = m.LeaderEpoch, false
+	a.followStart(m)
+	return nil
+}
+
+// appendCopies appends the batches of the turn, which the cluster stored at least age ago.
+func (a *replicaActor) appendCopies(ctx *actors.Context, age time.Duration) error {
+	if err := a.checkSpace(a.out, true); err != nil {
+		return err
+	}
+	var stored time.Time
+	if age > 0 {
+		stored = ctx.Now().Add(-age)
+	}
+	return a.append(ctx, a.out, stored)
+}
+
+// followStart moves the log start offset to the leader's, as far as this replica knows its records to be committed.
+func (a *replicaActor) followStart(m *replication.Pulled) {
 	if start := min(a.adoptable(m), a.machine.HighWatermark()); start > a.durableStart() && len(a.starts) == 0 {
 		a.queueStart(startMove{before: start})
 	}
 	a.moved = true
-	return nil
 }
 
 // copyRetry is how long a follower waits that could not take what it was brought, as when its disk is full; twice as long after each further time, up to

@@ -29,7 +29,6 @@ func TestAFormerLeaderThatRestartsItsLogKeepsOnlyAnAcknowledgedTail(t *testing.T
 			config := diskConfig()
 			s := newStage(t, config)
 			s.actor.replication.Puller = actors.NewPID("test", "puller")
-			s.actor.intake = &intake{tails: s.tails}
 			committed, _ := s.message(1, producing{records: 2})
 			s.flushAll(s.turn(committed))
 			l := leadOf(tp0, config)

@@ -33,6 +33,7 @@ func DiskSpace(fs env.FS) (space.Disk, error) {
 type intake struct {
 	tails   *storage.Tails // knows the free space
 	percent func() int     // HostConfig.DiskPercent
+	growth  growth
 
 	writing atomic.Int64 // admitted, and perhaps not yet reflected in the free space
 	added   atomic.Int64 // admitted since the last pause of intakeMemory

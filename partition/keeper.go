@@ -94,6 +94,7 @@ type place struct {
 	leaseEnd           func() time.Duration // of HostConfig
 	onAcknowledgedLost func(offsets int64)  // of HostConfig
 	intake             *intake
+	counted            counted // for intake.growth
 	meter              *DiskMeter
 	remoteStorage      *RemoteStorage // nil: there is none
 	tableHolds         *Holds         // nil: retention waits for nothing
@@ -113,11 +114,11 @@ const (
 // append puts the batches of a turn into the tail of the log, and the transactions they abort into its index. A refusal (isRefusal)
 // leaves the log as it was if it still ends where out begins. A failure of the index, even for want of space, ends the log: its readers
 // would see aborted records.
-func (k *keeper) append(ctx *actors.Context, out *replica.Out) error {
+func (k *keeper) append(ctx *actors.Context, out *replica.Out, stored time.Time) error {
 	if out.Begin != k.log.EndOffset() { // I-OFFSETS
 		invariant.Check(false, "%v: the turn begins at %d, the log ends at %d", k.handle.Partition, out.Begin, k.log.EndOffset())
 	}
-	if err := k.log.Append(out.Batches); err != nil {
+	if err := k.log.AppendCopies(out.Batches, stored); err != nil {
 		return err
 	}
 	if out.End != k.log.EndOffset() {

@@ -26,7 +26,6 @@ func TestAReplicaThatMissedItsRemovalCopiesACompactedLogAgain(t *testing.T) {
 			config.Compact = c.compact
 			s := newStage(t, config)
 			s.actor.replication.Puller = actors.NewPID("test", "puller")
-			s.actor.intake = &intake{tails: s.tails}
 			l := leadOf(tp0, config)
 			l.Leader, l.LeaderEpoch = 2, 4
 			l.Replicas, l.ISR = []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}

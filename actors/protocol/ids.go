@@ -147,6 +147,18 @@ type LogConfig struct {
 	Remote RemoteConfig `wire:"-"`
 }
 
+// CompactionSchedule turns max.compaction.lag.ms into the ages of a record at which its segment is closed and at which
+// compaction begins. That leaves half of the time after min.compaction.lag.ms for the work.
+// ok is false without a limit.
+func (c *LogConfig) CompactionSchedule() (roll, begin time.Duration, ok bool) {
+	const never = 100 * 365 * 24 * time.Hour
+	if !c.Compact || c.MaxCompactionLag <= 0 || c.MaxCompactionLag >= never {
+		return 0, 0, false
+	}
+	roll = max(c.MaxCompactionLag-c.MinCompactionLag, c.MaxCompactionLag/16) / 2
+	return roll, c.MaxCompactionLag - roll, true
+}
+
 // ReplicaList names replicas as partition:broker, separated by commas; * is all. It is text, so that settings can be compared.
 type ReplicaList string
 

@@ -113,6 +113,8 @@ type PulledPartition struct {
 	// Tiered says that LogStart is only where the leader's files begin. The log then starts at RemoteStart or later.
 	Tiered      bool
 	RemoteStart int64
+	// Age is at least how long ago the cluster stored Batches, so that a copy does not restart their retention.
+	Age time.Duration
 }
 
 // Release gives back the memory of Batches and Producers. Who keeps them, or drops the message, need not call it.

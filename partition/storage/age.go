@@ -65,9 +65,9 @@ func (v *View) loadIndex(s *segment) (*sparse, error) {
 	return v.indexOf(v.piece(v.segmentOf(s.base)), f)
 }
 
-// modified is the time of the last write to s.
+// modified is when the cluster last stored a record of s.
 func (l *Log) modified(s *segment, now time.Time) (time.Time, error) {
-	if l.tail == nil {
+	if l.tail == nil || s.storedAt.Load() != 0 {
 		return s.statModified()
 	}
 	if m := s.modified.Load(); m != nil && m.size == s.size {
@@ -90,6 +90,9 @@ func (l *Log) modified(s *segment, now time.Time) (time.Time, error) {
 }
 
 func (s *segment) statModified() (time.Time, error) {
+	if at := s.storedAt.Load(); at != 0 {
+		return time.UnixMilli(at), nil
+	}
 	entry, err := s.file.files.fs.Stat(s.path(logSuffix))
 	if err != nil {
 		return time.Time{}, fmt.Errorf("segment age: %w", err)

@@ -92,16 +92,13 @@ func (l *Log) mustRoll(b record.Batch) bool {
 	if s.size == 0 {
 		return false
 	}
-	return s.size+int64(len(b)) > l.segmentBytes() || l.aged(b.MaxTimestamp())
+	return s.size+int64(len(b)) > l.segmentBytes() || s.overdue || l.aged(b.MaxTimestamp())
 }
 
 // aged reports whether segment.ms has passed between the first batch of the active segment and timestamp. Batches without
 // timestamps do not age a segment. Source: LogConfig.maxSegmentMs.
 func (l *Log) aged(timestamp int64) bool {
 	limit, jitter := l.config.SegmentTime.Milliseconds(), l.config.SegmentJitter.Milliseconds()
-	if lag := l.config.MaxCompactionLag.Milliseconds(); l.config.Compact && lag > 0 {
-		limit = min(limit, lag) // what must be compacted by then must be in a closed segment
-	}
 	first := l.firstTimestamp()
 	if limit <= 0 || timestamp < 0 || first < 0 || timestamp-first <= limit-jitter {
 		return false
@@ -205,6 +202,10 @@ func (l *Log) appended(s *segment, b record.Batch) {
 	}
 	if epoch > l.epochs.Last() {
 		l.assignEpoch(epoch, b.BaseOffset())
+	}
+	s.checked.appending(l.files.generation.Load(), s.size)
+	if s.storedAt.Load() != l.storedAt {
+		s.storedAt.Store(l.storedAt)
 	}
 	s.size += int64(len(b))
 	l.bytes += int64(len(b))

@@ -86,6 +86,7 @@ func (w *crashWorld) appendTurn(sizes ...int) error {
 	end := w.l.EndOffset()
 	for _, size := range sizes {
 		w.ts += 10
+		w.fs.setClock(w.ts)
 		b := batch(w.t, end, 2, w.epoch, w.ts, size)
 		end = b.NextOffset()
 		w.model = append(w.model, b)

@@ -131,6 +131,8 @@
 //
 // # Recovery
 //
+// Open first writes again what only the page cache has beyond Position: see env.FS.RepairFailedWrites.
+//
 // From Position on, every batch must be whole, have a right CRC, continue the offsets and not go back in leader epoch. The log is cut
 // at the first one that does not, later segments go, and Recovered says so. If anything below Position is missing the log does not
 // open (ErrCorrupt) and nothing is changed. Indexes beyond Position are rebuilt; older ones are checked against the log when used.
@@ -154,8 +156,7 @@
 //
 // # Reading
 //
-// Bytes this process appended were checked before. Bytes found at Open are checked once, by the first reader, before they are served
-// (View.Locate); that a byte rots on the disk after it was checked and evicted from memory shows only in a scrub.
+// Before bytes are served, View.Locate checks their CRC, unless they were appended or checked since Files.ForgetChecks.
 //
 // Two ways to look: Locate finds whatever batches there are, LocateRecords, for those who read records, steps over the ones that compaction
 // emptied.

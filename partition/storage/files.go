@@ -26,6 +26,7 @@ var errGone = errors.New("segment was deleted")
 // closing loses no error. Pinned files are never closed; while more than the bound are pinned the bound is exceeded by them.
 type Files struct {
 	setAsideSequence atomic.Int64 // of the newest copy in the directory; 0 until it is known
+	generation       atomic.Int64 // counts ForgetChecks
 
 	fs  env.FS
 	max int

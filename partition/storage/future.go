@@ -280,6 +280,9 @@ func (f *Future) Complete(l *Log) error {
 				return err
 			}
 		}
+		if strings.HasSuffix(e.Name, logSuffix) {
+			_ = f.to.SetModTime(f.path(e.Name), e.ModTime) // for retention; a later time is safe
+		}
 	}
 	f.countCopied(l, files)
 	return f.to.SyncDir(f.dir + futureDirSuffix)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/space"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -243,6 +244,11 @@ func (j *Journal) clear() error {
 func (j *Journal) put(x *journalFile, pos int64) error {
 	if end := pos + int64(len(j.frame)); end > x.written {
 		ahead := min(max(j.size, end), end+journalAhead)
+		free, capacity, _ := DiskSpace(j.fs) // a disk of unknown capacity has room
+		after := space.Disk{Capacity: capacity, Free: free - (ahead - x.written)}
+		if x.written > 0 && after.Watched() {
+			return errNoSpace // the last free space is for the logs, which are then synced themselves
+		}
 		if _, err := x.f.WriteAt(make([]byte, ahead-end), end); err != nil {
 			return err
 		}

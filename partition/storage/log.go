@@ -109,6 +109,9 @@ type Log struct {
 	*shared
 	config protocol.LogConfig
 
+	// storedAt is that of the batches that are being appended: see segment.
+	storedAt int64
+
 	start, end int64
 	flushed    int64
 	// written is the offset below which the files are known to have the tail. Invariant: written <= end.
@@ -273,11 +276,24 @@ func (l *Log) goOffline(err error) error {
 	return l.failure
 }
 
+// With the default size, segments are smaller on a small disk, because retention and trims free only whole ones.
+const (
+	defaultSegmentBytes = 1 << 30
+	segmentsPerDisk     = 64
+	smallSegmentBytes   = 4 << 20
+)
+
 func (l *Log) segmentBytes() int64 {
-	if n := RollBytes(&l.config); n > 0 {
-		return min(n, segmentSizeMax)
+	size := RollBytes(&l.config)
+	if size > 0 && size != defaultSegmentBytes {
+		return min(size, segmentSizeMax)
 	}
-	return 1 << 30
+	if l.tail != nil {
+		if _, capacity := l.tail.dir.Space(); capacity > 0 {
+			return min(defaultSegmentBytes, max(capacity/segmentsPerDisk, smallSegmentBytes))
+		}
+	}
+	return defaultSegmentBytes
 }
 
 func (l *Log) indexInterval() int64 { return int64(l.config.IndexIntervalBytes) }

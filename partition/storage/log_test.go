@@ -78,6 +78,9 @@ func (x *fixture) append(sizes ...int) error {
 		end = b.NextOffset()
 		turn = append(turn, b)
 	}
+	if x.fs != nil { // or it is the real file system
+		x.fs.setClock(x.ts)
+	}
 	err := x.l.Append(turn)
 	if err == nil {
 		x.model = append(x.model, turn...)

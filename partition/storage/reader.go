@@ -253,6 +253,9 @@ func (v *View) locateRecent(offset, upTo int64, maxBytes int) (_ Span, ok bool, 
 	if span.Len == 0 {
 		return Span{}, ok, nil
 	}
+	if v.active.checked.covered(v.files.generation.Load(), span.Pos) < span.Pos+int64(span.Len) {
+		return Span{}, false, nil
+	}
 	f, err := v.active.file.pinFrom(span.Pos)
 	if err != nil {
 		return Span{}, true, err

@@ -382,6 +382,19 @@ func (x *fixture) served(v *View, offset int64, maxBytes int) int64 {
 	return span.NextOffset
 }
 
+func TestBytesThatRotUnderARunningBrokerAreNotServed(t *testing.T) {
+	x := newFixture(t)
+	x.mustAppend(300, 300, 300)
+	x.flush()
+	x.flip(x.model[0], 200)
+	x.l.files.ForgetChecks()
+	x.mustAppend(300)
+	v := x.l.View()
+	if _, err := v.Locate(0, v.EndOffset(), 1<<20); !errors.Is(err, ErrCorrupt) {
+		t.Fatalf("got %v", err)
+	}
+}
+
 func TestColdBytesAreVerifiedOnce(t *testing.T) {
 	x := newFixture(t)
 	x.mustAppend(300, 300, 300)
@@ -470,20 +483,20 @@ func TestScrubReadsEverything(t *testing.T) {
 }
 
 func TestExtentsMergeAndAreBounded(t *testing.T) {
-	c := &cold{end: 1 << 20}
+	c := &checked{}
 	for i := range int64(extentsKept + 4) {
-		c.add(extent{i * 100, i*100 + 10 + i})
+		c.add(0, extent{i * 100, i*100 + 10 + i})
 	}
 	if len(c.good) != extentsKept || c.good[0].from != 400 {
 		t.Fatalf("%v", c.good)
 	}
-	c.add(extent{410, 1000})
-	c.add(extent{390, 400})
-	if c.covered(395) != 1020 || c.covered(389) != 389 {
+	c.add(0, extent{410, 1000})
+	c.add(0, extent{390, 400})
+	if c.covered(0, 395) != 1020 || c.covered(0, 389) != 389 {
 		t.Fatalf("%v", c.good)
 	}
-	if s := c.cut(1010); s.covered(395) != 1010 || s.end != 1010 {
-		t.Fatalf("%v", s.good)
+	if c.covered(1, 395) != 395 {
+		t.Fatal("a check outlives its generation")
 	}
 }
 

@@ -481,10 +481,7 @@ func (r *recovery) adopt(i int) *segment {
 		r.rolled = append(r.rolled, old)
 	}
 	s := newSegment(r.files, r.dir, found.base)
-	s.size = found.size
-	if found.size > 0 {
-		s.cold = &cold{end: found.size}
-	}
+	s.size, s.found = found.size, found.size > 0
 	s.aborted.Store(r.txns[found.base])
 	r.active = s
 	r.bytes += found.size

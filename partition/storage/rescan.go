@@ -100,7 +100,7 @@ func (r *recovery) enter(pos, next int64) error {
 	s := r.active
 	r.bytes -= s.size - pos
 	s.size, s.next, r.end = pos, next, next
-	s.cold = s.cold.cut(pos)
+	s.found = s.found && pos > 0
 	r.epochs = r.epochs.Before(next)
 	known := int64(format.UnknownTimestamp)
 	if p := r.position; p != nil && pos > 0 {
@@ -159,7 +159,7 @@ func (r *recovery) nextSegment(i int) error {
 	s := r.adopt(i)
 	old.next, old.synced = r.end, false
 	r.bytes -= s.size
-	s.size, s.cold, r.index, r.indexStored, r.end = 0, nil, newSparse(), false, s.base
+	s.size, s.found, r.index, r.indexStored, r.end = 0, false, newSparse(), false, s.base
 	return nil
 }
 

@@ -70,9 +70,9 @@ func (sh *shared) short() bool {
 // overReserved reports whether a file of size bytes holds blocks that are worth giving back when it is complete or idle.
 func (x *file) overReserved(size int64) bool { return x.reserved.Load()-size > reserveKept }
 
-// trim gives back what was reserved beyond the end of a rolled segment.
+// trim gives back what was reserved beyond the end of a rolled segment, and backdates its file.
 func (t *FlushTask) trim(s *flushSegment) error {
-	if !s.rolled || !s.file.overReserved(s.size) {
+	if !s.rolled {
 		return nil
 	}
 	t.log.mu.Lock()
@@ -80,7 +80,15 @@ func (t *FlushTask) trim(s *flushSegment) error {
 	if t.truncations != t.log.truncations.Load() { // what is in the file now is not what the task was taken for
 		return nil
 	}
-	return s.file.giveBack(s.size)
+	if s.file.overReserved(s.size) {
+		if err := s.file.giveBack(s.size); err != nil {
+			return err
+		}
+	}
+	if !s.file.isGone() {
+		s.backdate(s.path(logSuffix))
+	}
+	return nil
 }
 
 func (x *file) giveBack(size int64) error {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Expired is the log start that retention wants: behind the oldest segments that are older than retention.ms by their largest timestamp
-// (by the file's age if no record has one), or that exceed retention.bytes, as long as they lie wholly below bound, the high watermark
+// Expired is the log start that retention wants: behind the oldest segments that are older than retention.ms by their
+// largest timestamp and by when they were stored, or that exceed retention.bytes, as long as they lie wholly below bound, the high watermark
 // (KAFKA-5634). StartOffset or less if there are none. An expired active segment is rolled, but nothing is dropped: the caller makes the
 // start durable and calls AdvanceStart. ErrRefused if there is no room for the new active segment. Reads a few bytes of old segments the
 // first time; a log with a tail returns an *AgeUnknown instead. Source: UnifiedLog.deleteOldSegments.
@@ -27,6 +27,7 @@ func (l *Log) ExpiredBy(r Retention, now time.Time, bound int64) (start int64, s
 	if l.active == nil {
 		return l.start, false, nil
 	}
+	l.watchActive(now)
 	n, err := l.expired(r, now, bound)
 	if err != nil || n == 0 {
 		return l.start, false, err
@@ -48,24 +49,32 @@ func (l *Log) expired(r Retention, now time.Time, bound int64) (n int, err error
 	if r.Bytes >= 0 {
 		excess = l.bytes - r.Bytes
 	}
+	oversize := 0
 	for ; n <= len(l.rolled); n++ {
 		s, next := l.active, l.end
 		if n < len(l.rolled) {
 			s, next = l.rolled[n], l.nextBase(n)
 		}
 		if s.size == 0 || next > bound {
-			return n, nil
+			break
 		}
 		excess -= s.size
 		if excess >= 0 {
+			oversize = n + 1
 			continue
 		}
 		old, err := l.isOld(s, r, now)
-		if err != nil || !old {
-			return n, err
+		if err != nil {
+			return 0, err
+		}
+		if !old {
+			break
 		}
 	}
-	return n, nil
+	if r.Local {
+		return n, nil
+	}
+	return l.storedLongAgo(oversize, n, r.Time, now)
 }
 
 func (l *Log) isOld(s *segment, r Retention, now time.Time) (bool, error) {

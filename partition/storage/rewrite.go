@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -155,6 +156,15 @@ func (w *Rewrite) Finish(aborted []format.AbortedTxn) (*Replacement, error) {
 	if err := w.write(); err != nil {
 		return nil, err
 	}
+	stored, err := w.old[len(w.old)-1].statModified()
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, ErrStale
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.storedAt.Store(stored.Add(time.Millisecond - 1).UnixMilli())
+	s.backdate(s.path(logSuffix) + cleanedSuffix)
 	if err := w.f.Sync(); err != nil {
 		return nil, fmt.Errorf("syncing %q: %w", s.path(logSuffix)+cleanedSuffix, err)
 	}

@@ -79,7 +79,7 @@ func (s *Scrubber) check(p piece, limit int64) error {
 		}
 		w.pos, s.next, s.largest = w.pos+size, h.NextOffset(), max(s.largest, timestampOf(h))
 	}
-	if w.done() && p.rolled && p.cold != nil {
+	if w.done() && p.rolled && p.found {
 		return s.checkTimeIndex(p, f)
 	}
 	return nil

@@ -3,6 +3,7 @@ package storage
 import (
 	"math"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -23,6 +24,11 @@ type segment struct {
 	// firstTimestamp is the largest timestamp of the first batch, from which segment.ms counts; format.UnknownTimestamp until it is read.
 	firstTimestamp int64
 
+	// storedAt is when the cluster stored the last batch, in Unix milliseconds; 0 if the file's time says so.
+	storedAt atomic.Int64
+	// seenAt is when retention first saw records in the active segment, and overdue says that segment.ms has passed since.
+	seenAt  time.Time
+	overdue bool
 	// modified is nil until retention needs it.
 	modified atomic.Pointer[modification]
 
@@ -34,8 +40,9 @@ type segment struct {
 
 	// index is the state of the indexes once the segment is rolled; nil until somebody needs those of a segment found at Open.
 	index atomic.Pointer[sparse]
-	// cold tracks which of the bytes found at Open passed their CRC; nil if all of them did.
-	cold *cold
+	// found says that it begins with bytes that were found at Open.
+	found   bool
+	checked checked
 	// aborted is the number of entries in the .txnindex file and in abortedTail, which is nil until it has had one.
 	aborted     atomic.Int32
 	abortedTail atomic.Pointer[abortedTail]

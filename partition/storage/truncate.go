@@ -215,7 +215,7 @@ func (l *Log) cutAt(s *segment, offset int64) (format.Position, error) {
 // shorten cuts the files of old to end at cut and returns the segment they are then.
 func (l *Log) shorten(old *segment, cut format.Position) (*segment, sparse, error) {
 	s := newSegment(l.files, l.dir, old.base)
-	s.size, s.next, s.cold = cut.Bytes, cut.Offset, old.cold.cut(cut.Bytes)
+	s.size, s.next, s.found = cut.Bytes, cut.Offset, old.found
 	if apart, err := l.takeApart(offsetName(old.base, logSuffix), cut.Bytes); err != nil {
 		return nil, sparse{}, err
 	} else if apart {
@@ -388,6 +388,11 @@ func (l *Log) AdvanceStart(offset int64) error {
 	}
 	if offset < l.start {
 		return nil
+	}
+	if offset == l.end && l.isPartition { // or the active segment would stay on the disk
+		if err := l.Roll(); err != nil && !errors.Is(err, ErrRefused) {
+			return err
+		}
 	}
 	drop := 0
 	for drop < len(l.rolled) && l.nextBase(drop) <= offset {

@@ -4,98 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
-	"sync"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
-// extentsKept bounds what a segment remembers of its verified ranges. At the bound the smallest is forgotten and verified again
-// when somebody reads it.
-const extentsKept = 16
-
-// cold tracks which bytes of a segment passed their CRC since the log was opened. Bytes from end on need no check: this process
-// appended them, or recovery scanned them. Shared by the readers of the segment, hence the lock; no I/O happens under it.
-type cold struct {
-	end int64
-
-	mu   sync.Mutex
-	good []extent // sorted, disjoint, not touching
-}
-
-// extent is the half-open range of bytes [from, to), both batch boundaries.
-type extent struct{ from, to int64 }
-
-// covered returns the end of the verified extent that holds pos, or pos if there is none.
-func (c *cold) covered(pos int64) int64 {
-	if pos >= c.end {
-		return pos
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, e := range c.good {
-		if e.from <= pos && pos < e.to {
-			return e.to
-		}
-	}
-	return pos
-}
-
-func (c *cold) add(e extent) {
-	if e.to <= e.from {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var merged []extent
-	for _, old := range c.good {
-		if old.to < e.from || e.to < old.from {
-			merged = append(merged, old)
-			continue
-		}
-		e = extent{min(e.from, old.from), max(e.to, old.to)}
-	}
-	at, _ := slices.BinarySearchFunc(merged, e, func(a, b extent) int { return int(a.from - b.from) })
-	merged = slices.Insert(merged, at, e)
-	if len(merged) > extentsKept {
-		smallest := 0
-		for i, e := range merged {
-			if e.to-e.from < merged[smallest].to-merged[smallest].from {
-				smallest = i
-			}
-		}
-		merged = slices.Delete(merged, smallest, smallest+1)
-	}
-	c.good = merged
-}
-
-// cut is what is known of the first size bytes.
-func (c *cold) cut(size int64) *cold {
-	if c == nil || size == 0 {
-		return nil
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	short := &cold{end: min(c.end, size)}
-	for _, e := range c.good {
-		if e.from < size {
-			short.good = append(short.good, extent{e.from, min(e.to, size)})
-		}
-	}
-	return short
-}
-
-// verify makes sure that every batch of the span passed its CRC since Open. The span is cut before the first one that fails; a
+// verify makes sure that every batch of the span was appended or passed its CRC lately. The span is cut before the first one that fails; a
 // *Corruption if that is its first.
 func (p piece) verify(f env.File, span *Span, epochs format.Epochs) error {
-	if p.cold == nil {
-		return nil
-	}
-	pos, end := span.Pos, min(span.Pos+int64(span.Len), p.cold.end)
+	generation := p.file.files.generation.Load()
+	pos, end := span.Pos, span.Pos+int64(span.Len)
 	for pos < end {
-		if to := p.cold.covered(pos); to > pos {
+		if to := p.checked.covered(generation, pos); to > pos {
 			pos = to
 			continue
 		}
@@ -121,10 +42,11 @@ func (p piece) verify(f env.File, span *Span, epochs format.Epochs) error {
 func (p piece) verifyRun(f env.File, pos, end int64, epochs format.Epochs) (int64, error) {
 	w := walkBodies(f, pos, p.size)
 	defer w.close()
-	defer func() { p.cold.add(extent{pos, w.pos}) }()
+	generation := p.file.files.generation.Load()
+	defer func() { p.checked.add(generation, extent{pos, w.pos}) }()
 	var header [record.HeaderSize]byte
 	before, next := pos, p.base // where the batch before begins, and the offset after it
-	for w.pos < end && p.cold.covered(w.pos) == w.pos {
+	for w.pos < end && p.checked.covered(generation, w.pos) == w.pos {
 		h, size, err := w.checked(p.base, &header)
 		if err != nil {
 			return w.pos, err

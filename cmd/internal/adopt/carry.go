@@ -205,7 +205,13 @@ func duplicate(from, to string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(out, in)
+	info, err := in.Stat()
+	if err == nil {
+		_, err = io.Copy(out, in)
+	}
+	if err == nil { // retention counts from it
+		err = os.Chtimes(to, info.ModTime(), info.ModTime())
+	}
 	if err == nil {
 		err = out.Sync()
 	}

@@ -1,6 +1,7 @@
 package cleaner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -26,6 +27,8 @@ const (
 	cleanerRest = 1
 	// cleanerAnswer is how long a partition may take over a flush and a snapshot before a round is given up.
 	cleanerAnswer = 5 * time.Minute
+	// checkIntervalMin bounds how often a short max.compaction.lag.ms has all logs looked at.
+	checkIntervalMin = 200 * time.Millisecond
 )
 
 // CleanerConfig are the settings of compaction in force. The zero value means Kafka's defaults.
@@ -67,8 +70,11 @@ type cleaner struct {
 	// skipped are passed over until the next backoff, bad until they are opened again.
 	skipped map[protocol.TopicPartition]bool
 	bad     map[protocol.TopicPartition]*view.Handle
-	closing bool
-	closed  bool
+	// deadlines are those of the logs with max.compaction.lag.ms, which need a check after checkInterval, or 0.
+	deadlines     map[*view.Handle]*compaction.Deadline
+	checkInterval time.Duration
+	closing       bool
+	closed        bool
 }
 
 // Options are what the cleaner needs from its host.
@@ -112,6 +118,7 @@ type cleaning struct {
 	dir    *cleanerDir
 	config CleanerConfig
 	plan   compaction.Plan
+	roll   bool              // the active segment is to be closed
 	now    int64             // wall clock, milliseconds
 	round  *compaction.Round // nil until the partition told its bounds
 	done   bool
@@ -226,12 +233,22 @@ func (c *cleaner) pick(ctx *actors.Context) {
 	c.offload(ctx, func() any { return &picked{c.dirtiest(config, now, logger)} })
 }
 
-// dirtiest is the job for the log with the largest dirty ratio among those that are due. Source: LogCleanerManager.grabFilthiestCompactedLog.
+// dirtiest is the most urgent job. Source: LogCleanerManager.grabFilthiestCompactedLog.
 func (c *cleaner) dirtiest(config CleanerConfig, now int64, logger *slog.Logger) (best *cleaning) {
 	c.load(logger)
+	deadlines := c.deadlines
+	c.deadlines, c.checkInterval = map[*view.Handle]*compaction.Deadline{}, 0
 	c.table.Each(func(h *view.Handle) bool {
 		v := h.View()
-		if v.Err != protocol.None || v.Log == nil || !v.Config.Compact || c.skipped[h.Partition] || c.bad[h.Partition] == h {
+		if v.Err != protocol.None || v.Log == nil || !v.Config.Compact || c.bad[h.Partition] == h {
+			return true
+		}
+		deadline := cmp.Or(deadlines[h], &compaction.Deadline{})
+		if every, ok := compaction.CheckInterval(v.Config); ok {
+			every = max(every, checkIntervalMin)
+			c.deadlines[h], c.checkInterval = deadline, min(every, cmp.Or(c.checkInterval, every))
+		}
+		if c.skipped[h.Partition] {
 			return true
 		}
 		dir := c.dirOf(h)
@@ -243,12 +260,22 @@ func (c *cleaner) dirtiest(config CleanerConfig, now int64, logger *slog.Logger)
 			Start: v.LocalStartOffset(), End: v.LogEndOffset, Checkpoint: dir.checkpoint(h.Partition),
 			LastStable: v.LastStableOffset, HighWatermark: v.HighWatermark, Replaceable: math.MaxInt64,
 		}, v.Config, now)
-		if plan.Wanted(v.Config) && (best == nil || plan.Ratio() > best.plan.Ratio()) {
-			best = &cleaning{handle: h, dir: dir, config: config, plan: plan, now: now}
+		job := cleaning{handle: h, dir: dir, config: config, plan: plan, now: now}
+		job.roll, job.plan.Due = deadline.Check(segments, plan.FirstDirty, v.Config, now)
+		if (job.roll || job.plan.Wanted(v.Config)) && (best == nil || job.urgency() > best.urgency()) {
+			best = new(job)
 		}
 		return true
 	})
 	return best
+}
+
+// urgency puts logs with a deadline first, and then those with the largest dirty ratio.
+func (j *cleaning) urgency() float64 {
+	if j.roll || j.plan.Due {
+		return 1 + j.plan.Ratio()
+	}
+	return j.plan.Ratio()
 }
 
 // load reads the checkpoints that were not read yet. One that cannot be read costs work, not records: everything counts as dirty.
@@ -305,12 +332,16 @@ func (c *cleaner) picked(ctx *actors.Context, m *picked) {
 	}
 	if m.job == nil {
 		clear(c.skipped)
-		ctx.After(c.backoff(), cleanTick{})
+		ctx.After(min(c.backoff(), cmp.Or(c.checkInterval, c.backoff())), cleanTick{})
 		return
 	}
 	c.job, c.waiting = m.job, true
 	c.job.began = ctx.Mono()
-	ctx.Request(m.job.handle.PID, &BeginRound{Partition: m.job.handle.Partition, UpTo: m.job.plan.Upper}, cleanerAnswer)
+	if c.job.roll || c.job.plan.Due { // one busy log must not keep the others waiting
+		c.skipped[c.job.handle.Partition] = true
+	}
+	begin := &BeginRound{Partition: c.job.handle.Partition, UpTo: c.job.plan.Upper, Roll: c.job.roll}
+	ctx.Request(c.job.handle.PID, begin, cleanerAnswer)
 }
 
 // RoundBegun makes the plan again, with what the partition knows.
@@ -337,6 +368,7 @@ func prepare(j *cleaning, m *RoundBegun) *prepared {
 	bounds := m.Bounds
 	bounds.Checkpoint = j.dir.checkpoint(j.handle.Partition)
 	out.plan = compaction.PlanOf(segments, bounds, m.Config, j.now)
+	out.plan.Due = j.plan.Due
 	if !out.plan.Wanted(m.Config) {
 		out.err = storage.ErrStale
 		return out

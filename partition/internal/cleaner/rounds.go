@@ -13,6 +13,8 @@ type BeginRound struct {
 	protocol.Head
 	Partition protocol.TopicPartition
 	UpTo      int64
+	// Roll has the active segment closed first. The round may then reach the end of the log.
+	Roll bool
 }
 
 // Refused answers for a partition that is gone.

@@ -202,28 +202,23 @@ func TestPlan(t *testing.T) {
 	segments := segmentsOf(100, 100, 100, 100, 100)
 	none := int64(math.MaxInt64)
 	for _, row := range []struct {
-		what        string
-		bounds      Bounds
-		minLag, lag time.Duration
-		now         int64
-		want        Plan
+		what   string
+		bounds Bounds
+		minLag time.Duration
+		now    int64
+		want   Plan
 	}{
-		{"new", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, 0, Plan{Upper: 40, DirtyBytes: 400}},
-		{"later", Bounds{End: 50, Checkpoint: 30, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, 0, Plan{FirstDirty: 30, Upper: 40, CleanBytes: 300, DirtyBytes: 100}},
-		{"in the middle", Bounds{End: 50, Checkpoint: 25, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, 0, Plan{FirstDirty: 25, Upper: 40, CleanBytes: 300, DirtyBytes: 200}},
-		{"nothing new", Bounds{End: 50, Checkpoint: 40, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, 0, Plan{FirstDirty: 40, Upper: 40, CleanBytes: 400}},
-		{"checkpoint beyond", Bounds{Start: 10, End: 50, Checkpoint: 51, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, 0, Plan{FirstDirty: 10, Upper: 40, CleanBytes: 100, DirtyBytes: 300}},
-		{"open transaction", Bounds{End: 50, Checkpoint: -1, LastStable: 29, HighWatermark: 50, Replaceable: none}, 0, 0, 0, Plan{Upper: 20, DirtyBytes: 200}},
-		{"high watermark", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 30, Replaceable: none}, 0, 0, 0, Plan{Upper: 30, DirtyBytes: 300}},
-		{"not durable", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 50, Replaceable: 10}, 0, 0, 0, Plan{Upper: 10, DirtyBytes: 100}},
-		{"too young", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 50, Replaceable: none}, 1500 * time.Millisecond, 0, 3000, Plan{Upper: 20, DirtyBytes: 200}},
-		{"due", Bounds{End: 50, Checkpoint: 30, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, time.Second, 4002, Plan{FirstDirty: 30, Upper: 40, CleanBytes: 300, DirtyBytes: 100, Due: true}},
-		{"not yet due", Bounds{End: 50, Checkpoint: 30, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, time.Second, 4001, Plan{FirstDirty: 30, Upper: 40, CleanBytes: 300, DirtyBytes: 100}},
+		{"new", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, Plan{Upper: 40, DirtyBytes: 400}},
+		{"later", Bounds{End: 50, Checkpoint: 30, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, Plan{FirstDirty: 30, Upper: 40, CleanBytes: 300, DirtyBytes: 100}},
+		{"in the middle", Bounds{End: 50, Checkpoint: 25, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, Plan{FirstDirty: 25, Upper: 40, CleanBytes: 300, DirtyBytes: 200}},
+		{"nothing new", Bounds{End: 50, Checkpoint: 40, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, Plan{FirstDirty: 40, Upper: 40, CleanBytes: 400}},
+		{"checkpoint beyond", Bounds{Start: 10, End: 50, Checkpoint: 51, LastStable: 50, HighWatermark: 50, Replaceable: none}, 0, 0, Plan{FirstDirty: 10, Upper: 40, CleanBytes: 100, DirtyBytes: 300}},
+		{"open transaction", Bounds{End: 50, Checkpoint: -1, LastStable: 29, HighWatermark: 50, Replaceable: none}, 0, 0, Plan{Upper: 20, DirtyBytes: 200}},
+		{"high watermark", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 30, Replaceable: none}, 0, 0, Plan{Upper: 30, DirtyBytes: 300}},
+		{"not durable", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 50, Replaceable: 10}, 0, 0, Plan{Upper: 10, DirtyBytes: 100}},
+		{"too young", Bounds{End: 50, Checkpoint: -1, LastStable: 50, HighWatermark: 50, Replaceable: none}, 1500 * time.Millisecond, 3000, Plan{Upper: 20, DirtyBytes: 200}},
 	} {
-		c := &protocol.LogConfig{MinCompactionLag: row.minLag, MaxCompactionLag: row.lag, MinCleanableRatio: 0.5}
-		if row.lag == 0 {
-			c.MaxCompactionLag = math.MaxInt64
-		}
+		c := &protocol.LogConfig{MinCompactionLag: row.minLag, MinCleanableRatio: 0.5}
 		got := PlanOf(segments, row.bounds, c, row.now)
 		if got != row.want {
 			t.Errorf("%s: %+v, want %+v", row.what, got, row.want)

@@ -22,7 +22,7 @@ type Plan struct {
 	FirstDirty, Upper int64
 	// CleanBytes and DirtyBytes are of whole segments; where the two parts meet in one, it is in both.
 	CleanBytes, DirtyBytes int64
-	// Due says that max.compaction.lag.ms has passed for a record of the dirty part.
+	// Due says that max.compaction.lag.ms wants the round now. The caller sets it: see Deadline.
 	Due bool
 }
 
@@ -39,23 +39,20 @@ func (p Plan) Wanted(c *protocol.LogConfig) bool {
 	return p.DirtyBytes > 0 && (p.Due || p.Ratio() > c.MinCleanableRatio)
 }
 
-// NeedsTimes reports whether PlanOf looks at the timestamps of the segments.
+// NeedsTimes reports whether PlanOf or a Deadline looks at the timestamps of the segments.
 func NeedsTimes(c *protocol.LogConfig) bool {
-	return c.MinCompactionLag > 0 || c.MaxCompactionLag.Milliseconds() < noLag
+	_, _, limited := c.CompactionSchedule()
+	return c.MinCompactionLag > 0 || limited
 }
 
-// noLag is the max.compaction.lag.ms from which it means never, in milliseconds: a hundred years.
-const noLag = 100 * 365 * 24 * 3600 * 1000
-
 // PlanOf is the round for the log with these segments, oldest first and the active one last, at now (milliseconds).
-// Source: LogCleanerManager.cleanableOffsets, maxCompactionDelay, LogToClean.
+// Source: LogCleanerManager.cleanableOffsets, LogToClean.
 func PlanOf(segments []storage.Segment, b Bounds, c *protocol.LogConfig, now int64) Plan {
 	p := Plan{FirstDirty: b.Checkpoint}
 	if p.FirstDirty < b.Start || p.FirstDirty > b.End {
 		p.FirstDirty = b.Start
 	}
 	limit := min(b.LastStable, b.HighWatermark, b.Replaceable)
-	oldest := int64(math.MaxInt64) // of the first batches of dirty segments
 	p.Upper = p.FirstDirty
 	for _, s := range segments {
 		dirty := s.Next > p.FirstDirty
@@ -70,12 +67,6 @@ func PlanOf(segments []storage.Segment, b Bounds, c *protocol.LogConfig, now int
 		}
 		p.Upper = s.Next
 		p.DirtyBytes += s.Size
-		if s.First > 0 {
-			oldest = min(oldest, s.First)
-		}
-	}
-	if lag := c.MaxCompactionLag.Milliseconds(); lag > 0 && lag < noLag && oldest < now-lag {
-		p.Due = true
 	}
 	return p
 }

@@ -347,10 +347,11 @@ func (f *feeder) read(ctx *actors.Context, s *feedSession, q *feedQueue, most in
 		piece = func(p *fed) int { return f.piece(p, most) }
 	}
 	out, jobs := &readOut{session: s, queue: q, of: make([]*fed, 0, len(q.waiting))}, make([]feedJob, 0, len(q.waiting))
+	now := ctx.Now()
 	for _, p := range q.waiting {
 		if s.partitions[p.at.Partition] == p {
 			p.queued, p.reading = false, true
-			out.of, jobs = append(out.of, p), append(jobs, feedJob{f.table.Get(p.at.Partition), p.at, ctx.Logger(), piece(p)})
+			out.of, jobs = append(out.of, p), append(jobs, feedJob{f.table.Get(p.at.Partition), p.at, ctx.Logger(), piece(p), now})
 		}
 	}
 	if q.waiting = nil; len(jobs) == 0 {
@@ -461,6 +462,7 @@ type feedJob struct {
 	at     protocol.PullPosition
 	logger *slog.Logger
 	most   int // bytes
+	now    time.Time
 }
 
 // read is what the leader has to say to a follower: that its log is another one, or what comes next in it. Source: Partition.readRecords,
@@ -498,6 +500,9 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 		defer span.Release()
 		if span.FirstOffset < j.at.End { // the log start is within the batch: a follower that lost it begins with it
 			return j.begin(out, v, span.FirstOffset)
+		}
+		if j.at.End < v.HighWatermark {
+			out.Age = v.Log.Age(span, j.now)
 		}
 		out.Buffer = buffer.Get(int(span.Len), nil)
 		out.Batches, err = v.Log.Copy(span, out.Buffer.Bytes())

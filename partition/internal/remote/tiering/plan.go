@@ -37,12 +37,16 @@ func (l Limits) ChunkBytes(c *protocol.LogConfig) int64 {
 // Shares reports whether a chunk is too small for an object of its own.
 func (l Limits) Shares(c *protocol.LogConfig, bytes int64) bool { return bytes < l.ChunkBytes(c)/4 }
 
-// Interval is the time between a topic's uploads by age. A shorter local retention needs them sooner.
+// Interval is the time between a topic's uploads by age. A short local retention or compaction lag needs them sooner.
 func (l Limits) Interval(c *protocol.LogConfig) time.Duration {
-	if t := c.Remote.LocalTime; t >= 0 {
-		return min(l.UploadInterval, max(t, time.Millisecond))
+	interval := l.UploadInterval
+	if roll, _, ok := c.CompactionSchedule(); ok {
+		interval = min(interval, max(roll/2, time.Second))
 	}
-	return l.UploadInterval
+	if t := c.Remote.LocalTime; t >= 0 {
+		interval = min(interval, max(t, time.Millisecond))
+	}
+	return interval
 }
 
 // CopyLag returns how old records must be for their upload, or how many bytes must follow them. Either suffices, and -1
@@ -72,10 +76,7 @@ func (h *Head) Expired(c *protocol.LogConfig, now, local int64) int64 {
 		excess = h.Bytes() + local - c.RetentionBytes
 	}
 	for _, e := range h.Extents {
-		newest := e.MaxTimestamp
-		if newest < 0 || e.IsPage() { // a page may have chunks without timestamps
-			newest = max(newest, e.Uploaded)
-		}
+		newest := max(e.MaxTimestamp, e.Uploaded) // no record was stored after its upload
 		if e.Base < h.Restored.End {
 			newest += h.Restored.Paused
 		}
@@ -142,8 +143,8 @@ func (l Limits) mergeable(h *Head, c *protocol.LogConfig, now int64) []Extent {
 		return nil
 	}
 	wait := l.Interval(c).Milliseconds() * int64(l.SharedExtents)
-	if c.Compact && c.MaxCompactionLag > 0 { // only chunks with their own objects are compacted
-		wait = min(wait, c.MaxCompactionLag.Milliseconds()/2)
+	if roll, _, ok := c.CompactionSchedule(); ok { // only chunks with their own objects are compacted
+		wait = min(wait, roll.Milliseconds())
 	}
 	if to < len(h.Extents) || now-h.Extents[from].Uploaded >= wait {
 		return h.Extents[from:to]
@@ -182,13 +183,14 @@ func (h *Head) CompactionEnd(c *protocol.LogConfig, now int64) (end int64, due b
 		return end, false
 	}
 	var bytes, dirty int64
+	_, begin, limited := c.CompactionSchedule()
 	for _, e := range h.Extents {
 		young := c.MinCompactionLag > 0 && e.Dirty > 0 && e.MaxTimestamp > now-c.MinCompactionLag.Milliseconds()
 		if young || e.Shared || e.IsLost() || e.IsBorrowed() && h.Restored.NoCopy {
 			break
 		}
 		end, bytes, dirty = e.End, bytes+e.Bytes, dirty+e.Dirty
-		due = due || e.Dirty > 0 && c.MaxCompactionLag > 0 && now-e.DirtySince > c.MaxCompactionLag.Milliseconds()
+		due = due || e.Dirty > 0 && limited && now-e.DirtySince > begin.Milliseconds()
 	}
 	return end, due || float64(dirty) > c.MinCleanableRatio*float64(bytes)
 }
