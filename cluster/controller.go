@@ -429,8 +429,11 @@ func (c *Controller) take(m actors.Command) {
 
 // blank reports a broker that wants to register with one that has not joined the cluster itself: two of them would wait for each other.
 func (c *Controller) blank(m actors.Command) bool {
-	_, registers := m.(*protocol.RegisterBroker)
-	return registers && c.cfg.Join && c.broker.image.ClusterID == ""
+	switch m.(type) {
+	case *protocol.RegisterBroker, *protocol.ReserveNodeID:
+		return c.cfg.Join && c.broker.image.ClusterID == ""
+	}
+	return false
 }
 
 // redirect answers a command that came to a node which is not the controller, with the one that is.

@@ -88,6 +88,9 @@ func (d *decider) propose(img *image.Image, waiting []actors.Command) (rest []ac
 		d.phase = joining
 		fallthrough
 	case joining:
+		if refused := controller.CheckSettings(img, d.self); refused.Failed() {
+			return waiting, nil, fmt.Errorf("%w: %s", ErrNotTaken, refused.Reason)
+		}
 		d.producerIDFloor = controller.ProducerIDFloor(img, d.ctx.Rand())
 		started, records := d.startTerm(img, d.now())
 		records = append(records, controller.Lead(started, d.now(), d.cfg.ClusterID, d.self)...)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/raft"
 )
 
@@ -53,7 +54,7 @@ func newRegistrar(cfg *Config, ctx *actors.Context) *registrar {
 		Node: cfg.Node, Incarnation: cfg.Incarnation, Member: MemberID(cfg.Directory), Rack: cfg.Rack, Listeners: cfg.Listeners, Peer: cfg.Peer, Clean: cfg.Clean,
 		Agreed: config.Agreed(cfg.Static), Build: cfg.Build, Level: cfg.Level, ShutDownBy: cfg.ShutDownBy,
 		Former: cfg.Former, Empty: cfg.Empty, SecretTopics: config.NamedSecretTopics(cfg.Static),
-		Stores: config.StoreLocations(cfg.Static),
+		Stores: config.StoreLocations(cfg.Static), Profile: config.ProfileOf(cfg.Static),
 	}}
 }
 
@@ -90,12 +91,24 @@ func (r *registrar) beat(b *broker) {
 	case to == r.cfg.Node, r.stalled, !r.opened:
 	case r.registered(b):
 		r.heartbeat(b, to)
+		r.repeatProfile(b.image, to)
 	case r.asking == 0:
 		if pid := r.controllerOr(to); !pid.IsZero() {
 			r.asking = r.ctx.Request(pid, &protocol.RegisterBroker{
 				Cluster: r.cfg.ClusterID, Broker: *r.registration, Applied: b.image.Term().MetadataPosition,
 			}, registerWait)
 		}
+	}
+}
+
+// repeatProfile registers again if the controller of an earlier release has ignored the profile, and this one would not.
+func (r *registrar) repeatProfile(img *image.Image, to protocol.NodeID) {
+	noted := slices.Equal(img.Notes(image.ProfileResource(r.cfg.Node)), r.registration.Profile)
+	if noted || len(img.Notes(image.ProfileResource(to))) == 0 {
+		return
+	}
+	if pid := r.cfg.Peers.Router(to, protocol.ControllerRouter); !pid.IsZero() {
+		r.ctx.Send(pid, &protocol.RegisterBroker{Cluster: r.cfg.ClusterID, Broker: *r.registration})
 	}
 }
 

@@ -94,6 +94,7 @@ const (
 	JoinEarly
 	CommitBelowMinISR
 	ElectAnyone
+	OwnRetention
 	LengthDecides
 	StrangeEpochAgrees
 	EpochOutlivesLeader
@@ -263,6 +264,7 @@ var Table = []Entry{
 	{JoinEarly, "join-early", "a replica joins the in-sync set before it has what is committed"},
 	{CommitBelowMinISR, "commit-below-min-isr", "min.insync.replicas counts when records are appended, not when they are committed (B7, KAFKA-15583)"},
 	{ElectAnyone, "elect-anyone", "if nobody in sync is live another replica leads"},
+	{OwnRetention, "own-retention", "a node deletes by its own settings although other nodes keep more"},
 	{LengthDecides, "length-decides", "a follower whose log is no longer than that of its leader is taken to agree with it (A2, KIP-101)"},
 	{StrangeEpochAgrees, "strange-epoch-agrees", "records of an epoch that the leader never had are not cut off (A3, KIP-279)"},
 	{EpochOutlivesLeader, "epoch-outlives-leader", "a leader that starts again, perhaps without its tail, goes on in its epoch (A4)"},

@@ -34,6 +34,24 @@ type Registration struct {
 	SecretTopics []string
 	// Stores are the object stores for tiered storage that its settings name.
 	Stores StoreLocations
+	// Profile is its config.Profile.
+	Profile []ConfigEntry
+}
+
+// ReserveNodeID asks the controller for a free node.id. The response is a BrokerRegistered with Node.
+type ReserveNodeID struct {
+	Head
+	Request string // the same in every retry
+}
+
+// Refused implements actors.Refusable.
+func (m *ReserveNodeID) Refused(why actors.Refusal) (actors.PID, any) {
+	return m.FailedWith(undecided(why))
+}
+
+// FailedWith implements ControllerCommand.
+func (m *ReserveNodeID) FailedWith(f Fault) (actors.PID, any) {
+	return m.ReplyTo, &BrokerRegistered{Answer: Answer{m.ID}, Fault: f, Controller: NoNode}
 }
 
 // RegisterBroker asks the controller to take a broker into the cluster. It may be asked again and again: an incarnation is registered once.
@@ -65,6 +83,8 @@ type BrokerRegistered struct {
 	RolledBack bool
 	// Forked says that it lacks RegisterBroker.Applied too.
 	Forked bool
+	// Node is the ID that ReserveNodeID has reserved.
+	Node NodeID
 }
 
 // BrokerHeartbeat tells the controller that a broker is there. It is not answered: what follows from it is agreed and comes as metadata.

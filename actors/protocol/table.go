@@ -134,6 +134,7 @@ func ofController() []codec.Entry {
 		{ID: 234, Message: &TruncationRecorded{}},
 		{ID: 235, Message: &NoteRemoteStore{}},
 		{ID: 236, Message: &RemoteStoreNoted{}},
+		{ID: 240, Message: &ReserveNodeID{}},
 	}
 }
 

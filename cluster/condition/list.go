@@ -54,6 +54,18 @@ var (
 		Next:   "raise the node's open file limit (ulimit -Hn, LimitNOFILE) or the system's (fs.file-max)",
 		Alerts: []string{"TroupeOutOfFileDescriptors"}, Delay: time.Minute,
 	})
+	SettingsDiffer = define(Condition{
+		Name: "settings-differ", Check: "settings", Severity: Advice, Subject: Cluster,
+		Means:  "Nodes have different values of a setting that belongs to the cluster",
+		Next:   "finish the rolling restart, or correct the settings; meanwhile no node deletes what another keeps",
+		Alerts: []string{"TroupeSettingsDiffer"}, Delay: time.Hour,
+	})
+	DeletedUserHasACLs = define(Condition{
+		Name: "deleted-user-has-acls", Check: "users", Severity: Advice, Subject: Client,
+		Means:  "ACLs of a deleted user remain, and the next user with that name would get them",
+		Next:   "find them with 'troupe acl list' and 'troupe role list', and remove them",
+		Alerts: []string{"TroupeDeletedUserHasACLs"}, Delay: time.Hour,
+	})
 	NoController = define(Condition{
 		Name: "no-controller", Check: "metadata", Severity: Fail, Subject: Cluster,
 		Means: "There is no active controller",

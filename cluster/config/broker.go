@@ -292,6 +292,22 @@ func (b *Broker) advertisable(a Listener) error {
 	return nil
 }
 
+// NamesID reports whether the settings say which node this is. A list of several voters counts, with the default ID.
+func (b *Broker) NamesID() bool {
+	_, set := Find(b.values.Static, "node.id")
+	voters, _ := ParseVoters(b.String("controller.quorum.voters")) // checked
+	return set || b.Int("broker.id") >= 0 || len(voters) > 1
+}
+
+// WithID returns the settings with a node.id.
+func (b *Broker) WithID(id protocol.NodeID) *Broker {
+	named := *b
+	named.NodeID = id
+	entry := protocol.ConfigEntry{Key: "node.id", Value: fmt.Sprint(id)}
+	named.values.Static = Sort(append(slices.Clone(b.values.Static), entry))
+	return &named
+}
+
 // Values are the settings the broker was made from, for Resolve and Describe.
 func (b *Broker) Values() Values { return b.values }
 

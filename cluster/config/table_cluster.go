@@ -6,7 +6,7 @@ const RackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelec
 // brokerClusterKeys concern identity, the controller and replication. Source: KRaftConfigs, QuorumConfig, ReplicationConfigs, QuotaConfig.
 var brokerClusterKeys = []Key{
 	{Name: "node.id", Type: Int, Default: "1", Valid: atLeast(0), Enforced: true,
-		Doc: "Id of this node; must be unique in the cluster and never change."},
+		Doc: "ID of this node, unique in the cluster; if not set, that of its data, or else a free one."},
 	{Name: "broker.id", Type: Int, Default: "-1", Valid: atLeast(-1), Enforced: true,
 		Doc: "Older name of node.id, used if node.id is not set."},
 	{Name: "process.roles", Type: List, Default: "", Valid: someOf("broker", "controller"),

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -13,9 +14,13 @@ import (
 // every node uses in place of its own, and the differing values that nodes registered with. A value becomes the
 // cluster's when all registered nodes have it.
 
-// Static returns a node's static settings with the cluster's values in place of those that differ.
+// Static returns a node's static settings with the cluster's values, or the safest ones, in place of those that differ.
 func Static(img *image.Image, static []protocol.ConfigEntry) []protocol.ConfigEntry {
-	static = withEarlierDefaults(img, static)
+	members, _ := profiles(img, protocol.NoNode)
+	if mutation.Is(mutation.OwnRetention) {
+		members = nil
+	}
+	static = config.Safest(withEarlierDefaults(img, static), members)
 	if held := differing(img.AgreedConfig(), config.Agreed(static)); len(held) > 0 {
 		return config.Sort(slices.Concat(static, held))
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,6 +30,9 @@ func Lead(img *image.Image, now Now, clusterID string, self *protocol.Registrati
 		out = withAgreed(img, now, out, self.Node, self.Agreed)
 	case before.Fenced:
 		out = append(out, &image.BrokerChanged{Node: self.Node, Epoch: before.Epoch})
+		fallthrough
+	default:
+		out = append(out, noteProfile(img, self.Node, self.Profile)...)
 	}
 	return withSettled(img, now, out)
 }
@@ -41,6 +45,8 @@ func register(img *image.Image, now *Now, r *protocol.Registration, fenced bool)
 	})
 	out = append(out, noteSecretTopics(img, r)...)
 	out = append(out, noteStores(img, r)...)
+	out = append(out, noteProfile(img, r.Node, r.Profile)...)
+	out = append(out, removeNote(img, image.ReservedIDsResource, image.BrokerResource(r.Node))...)
 	before, ok := img.Node(r.Node)
 	next, _ := img.Apply(img.MetadataOffset+1, out)
 	proven := ok && r.ShutDownBy != [16]byte{} && r.ShutDownBy == before.Incarnation
@@ -102,7 +108,7 @@ func (b *returned) to(t *image.Topic, number int32, p *image.Partition) image.Re
 }
 
 // registerBroker takes a broker in, fenced until it says that it is ready. Registering an incarnation twice changes nothing: its epoch must stay
-// (KAFKA-16952). Who comes with an empty directory under the id of a node that is gone is that node: what it led is offline, for its data is.
+// (KAFKA-16952). A node that checkNodeID lets come back with an empty directory has lost its data: what it led is offline.
 func (d *decider) registerBroker(c *protocol.RegisterBroker) *protocol.BrokerRegistered {
 	out := &protocol.BrokerRegistered{Answer: protocol.Answer{ID: c.ID}, Controller: d.now.Self}
 	if f := d.stranger(c); f.Failed() {
@@ -115,6 +121,8 @@ func (d *decider) registerBroker(c *protocol.RegisterBroker) *protocol.BrokerReg
 		d.add(register(d.img, &d.now, &c.Broker, true)...)
 		d.add(joins(d.img, &d.now, &c.Broker)...)
 		d.records = withAgreed(d.img, d.now, d.records, c.Broker.Node, c.Broker.Agreed)
+	} else { // the controller of an earlier release may have registered it
+		d.add(noteProfile(d.img, c.Broker.Node, c.Broker.Profile)...)
 	}
 	return out
 }
@@ -139,7 +147,7 @@ func (d *decider) stranger(c *protocol.RegisterBroker) protocol.Fault {
 			return fault(protocol.DuplicateBrokerRegistration, fmt.Sprintf("the metadata log directory belongs to node %d: a directory cannot be copied to another node", n.ID))
 		}
 	}
-	return protocol.Fault{}
+	return cmp.Or(checkNodeID(d.img, r), CheckSettings(d.img, r))
 }
 
 // unregisterBroker forgets a broker. One that is alive would register again at once. Source: ClusterControlManager.unregisterBroker.
@@ -158,6 +166,7 @@ func (d *decider) unregisterBroker(c *protocol.UnregisterBroker) *protocol.Broke
 				d.add(&image.ConfigChanged{Resource: protocol.ResourceBroker, Name: image.BrokerResource(n.ID), Key: e.Key, Null: true})
 			}
 		}
+		d.add(noteProfile(d.img, n.ID, nil)...)
 		d.records = withAgreed(d.img, d.now, d.records, n.ID, nil)
 	}
 	return out

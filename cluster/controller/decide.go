@@ -113,6 +113,8 @@ func decide(img *image.Image, now Now, command any) Decided {
 		return Decided{Records: d.records, Head: c.Head, Answer: answer} // too many to tell of
 	case *protocol.RegisterBroker:
 		return d.reply(c.Head, protocol.Requester{}, d.registerBroker(c))
+	case *protocol.ReserveNodeID:
+		return d.reply(c.Head, protocol.Requester{}, d.reserveNodeID(c))
 	case *protocol.UnregisterBroker:
 		return d.reply(c.Head, c.By, d.unregisterBroker(c))
 	case *protocol.UpdateFeatures:

@@ -41,15 +41,31 @@ type stage struct {
 func newStage(t *testing.T) *stage {
 	s := &stage{t: t, img: image.Empty(), rand: rand.New(rand.NewPCG(1, 2))}
 	s.now = Now{Wall: time.Unix(1_700_000_000, 0), Rand: s.rand.Uint64, Self: 1}
+	s.run("static")
 	return s
 }
+
+// oneCopy applies unless a transcript says "defaults": one replica in sync is the harder case for elections.
+const oneCopy = "default.replication.factor=1 min.insync.replicas=1 "
 
 // run carries out one command and prints answer and records.
 func (s *stage) run(command string) {
 	verb, rest, _ := strings.Cut(command, " ")
 	switch verb {
 	case "static":
+		s.now.Static = config.Sort(pairs(strings.Fields(oneCopy + rest)))
+		return
+	case "defaults":
 		s.now.Static = config.Sort(pairs(strings.Fields(rest)))
+		return
+	case "differences":
+		for _, text := range DifferingSettings(s.img) {
+			fmt.Fprintf(&s.out, "  %s\n", text)
+		}
+		for _, key := range strings.Fields(rest) {
+			value := config.ProfileOf(Static(s.img, s.now.Static)).Value(key)
+			fmt.Fprintf(&s.out, "  in force here: %s=%s\n", key, value)
+		}
 		return
 	case "alive": // the brokers that were heard of just now
 		s.now.Alive = func(n protocol.NodeID) bool { return slices.Contains(strings.Fields(rest), fmt.Sprint(n)) }
@@ -96,6 +112,9 @@ func (s *stage) run(command string) {
 		}
 	case *protocol.BrokerRegistered:
 		fmt.Fprintf(&s.out, "  %s\n", verdict(a.Fault))
+		if a.Node != 0 {
+			fmt.Fprintf(&s.out, "  node.id %d\n", a.Node)
+		}
 	case *protocol.FeaturesUpdated:
 		fmt.Fprintf(&s.out, "  %s\n", verdict(a.Fault))
 	case *protocol.BrokerUnregistered:
@@ -198,7 +217,11 @@ func registration(words []string) protocol.Registration {
 			n, _ := strconv.Atoi(value)
 			r.Incarnation[15] = byte(n)
 		case "set":
-			r.Agreed = config.Agreed(pairs(strings.Split(value, ",")))
+			r.Agreed = config.Agreed(config.Sort(pairs(append(strings.Fields(oneCopy), strings.Split(value, ",")...))))
+		case "file": // settings, separated by &
+			r.Profile = config.ProfileOf(config.Sort(pairs(strings.FieldsFunc(value, func(c rune) bool { return c == '&' }))))
+		case "peer":
+			r.Peer = value
 		case "clean":
 			r.Clean = true
 		case "level":
@@ -272,6 +295,8 @@ func (s *stage) command(verb, rest string) any {
 			cluster, words = first[0][3:], first[1:]
 		}
 		return &protocol.RegisterBroker{Cluster: cluster, Broker: registration(words)}
+	case "reserve":
+		return &protocol.ReserveNodeID{Request: first[0]}
 	case "unregister":
 		n, _ := strconv.Atoi(first[0])
 		return &protocol.UnregisterBroker{Node: protocol.NodeID(n)}

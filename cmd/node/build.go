@@ -98,7 +98,7 @@ type Config struct {
 	Tables func() []protocol.TableStatus
 	// Conditions returns the conditions of services that run beside the node, such as a Connect worker. It is called on
 	// any goroutine, and may be nil.
-	Conditions func() []condition.Found
+	Conditions func(protocol.NodeID) []condition.Found
 
 	upgrading bool // see cluster.Config.Upgrading
 }

@@ -160,8 +160,18 @@ func (f *fleet) one(ships ...*ship) string {
 // create makes a topic by way of a ship, one partition on each live node, and returns it.
 func (s *ship) create(name string, partitions int32, settings ...protocol.ConfigEntry) *protocol.TopicResult {
 	s.fleet.t.Helper()
-	var row *protocol.TopicResult
 	topic := protocol.NewTopic{Name: name, Partitions: partitions, ReplicationFactor: -1, Configs: settings}
+	return s.createTopic(topic)
+}
+
+func (s *ship) createUnreplicated(name string, partitions int32) *protocol.TopicResult {
+	s.fleet.t.Helper()
+	return s.createTopic(protocol.NewTopic{Name: name, Partitions: partitions, ReplicationFactor: 1})
+}
+
+func (s *ship) createTopic(topic protocol.NewTopic) *protocol.TopicResult {
+	s.fleet.t.Helper()
+	var row *protocol.TopicResult
 	s.node.System().Ask(s.node.controller(), &protocol.CreateTopics{Topics: []protocol.NewTopic{topic}}, 0, func(reply any, err error) {
 		if err == nil {
 			row = &reply.(*protocol.TopicsCreated).Topics[0]
@@ -246,7 +256,7 @@ func TestAFounderWithoutItsDataJoins(t *testing.T) {
 	}
 	f.ready(f.ships...)
 	id := f.one(f.ships...)
-	if row := f.ships[1].create("t", 6); row.Failed() {
+	if row := f.ships[1].createUnreplicated("t", 6); row.Failed() {
 		t.Fatal(row.Fault)
 	}
 	f.world.RunFor(2 * time.Second) // until all three vote: before that the metadata is only the founder's
@@ -369,7 +379,7 @@ func TestARemovedNodeThatComesBackIsTakenIn(t *testing.T) {
 	}
 	f.ready(f.ships...)
 	gone, at := f.ships[3], f.ships[0]
-	if row := at.create("t", 8); row.Failed() {
+	if row := at.createUnreplicated("t", 8); row.Failed() {
 		t.Fatal(row.Fault)
 	}
 	registered := func() bool { _, there := at.node.Images().Load().Node(4); return there }

@@ -3,9 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/node/internal/upgrade"
 	"github.com/troupe-broker/troupe/transport/peer"
@@ -23,6 +22,8 @@ type Cluster struct {
 	ID string
 	// Joined says that it was there before.
 	Joined bool
+	// Node is the ID that the cluster has given to a node without node.id; else nil.
+	Node *protocol.NodeID
 }
 
 const (
@@ -42,7 +43,7 @@ const (
 // clusters would need two sets of nodes that have nobody in common.
 func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 	p := c.Settings.Peer
-	if belongs, err := belongs(e, c.Settings); belongs || err != nil || len(p.Join) == 0 {
+	if stored, err := storedIdentity(e, c.Settings); stored.ClusterID != "" || err != nil || len(p.Join) == 0 {
 		done(Cluster{}, err)
 		return func() {}
 	}
@@ -50,6 +51,9 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 	f.newID = c.newClusterID(e.Rand)
 	f.voters, _ = config.ParseVoters(c.Settings.String("controller.quorum.voters")) // validated
 	f.self = peer.Identity{Node: c.Settings.NodeID, Directory: NewID(e.Rand), Incarnation: newIncarnation(e.Rand), Reached: p.Reached}
+	if !c.Settings.NamesID() {
+		f.self.Node, f.reservation.members = provisionalID(e.Rand), map[protocol.NodeID]peer.Identity{}
+	}
 	f.self.Features = []string{upgrade.Feature}
 	if c.restores() {
 		f.self.Cluster = peer.RestoringID(c.Restore)
@@ -94,27 +98,6 @@ func (c *Config) newClusterID(r env.Rand) string {
 const notThisRestore = "that node is not part of this restore, and is left alone: list only the new cluster in " +
 	"peer.join (--join), and give its nodes the same troupe restore flags; a single node needs --bootstrap-expect 1"
 
-// belongs reports whether a directory of the node is part of a cluster.
-func belongs(e env.Env, b *config.Broker) (bool, error) {
-	for _, path := range append(slices.Clone(b.LogDirs), b.MetadataLogDir) {
-		files, err := e.LookFS(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return false, fmt.Errorf("directory %q: %w", path, err)
-		}
-		d := directory{fs: files}
-		if err = errors.Join(d.look(), files.Close()); err != nil {
-			return false, fmt.Errorf("directory %q: %w", path, err)
-		}
-		if d.meta.ClusterID != "" {
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
 // founder is a node that belongs to no cluster yet.
 type founder struct {
 	self   peer.Identity
@@ -131,6 +114,10 @@ type founder struct {
 	until    time.Duration
 	asked    map[uint64]protocol.NodeID // for a promise
 	granted  int
+
+	reservation  reservation // its members are nil if the node has a node.id
+	joining      string      // the cluster that was asked for an ID
+	duplicateFor time.Duration
 }
 
 type foundAgain struct{}
@@ -153,9 +140,14 @@ func (f *founder) Receive(ctx *actors.Context, msg any) {
 		ctx.Send(m.ReplyTo, &protocol.FoundingPromised{Answer: protocol.Answer{ID: m.ID}, Promised: f.promise(ctx.Mono(), m.Node)})
 	case *protocol.FoundingPromised:
 		f.answered(m.ID, m.Promised)
+	case *protocol.BrokerRegistered:
+		f.reserved(m)
 	case actors.RequestTimedOut:
+		f.reservation.request = 0
 		f.answered(m.ID, false)
 	case foundAgain:
+		f.checkDuplicate()
+		f.reserve(ctx)
 		f.ask(ctx)
 		ctx.After(foundPause, foundAgain{})
 	case sayWaiting:
@@ -169,11 +161,15 @@ func (f *founder) changed(ctx *actors.Context, m *peer.Changed) {
 	switch {
 	case !m.Up:
 		delete(f.known, m.Node)
+		delete(f.reservation.members, m.Node)
 		if f.promised == m.Node && f.until > ctx.Mono() {
 			f.until = ctx.Mono() + returnMax
 		}
+	case m.Peer.HasCluster() && f.reservation.members != nil:
+		delete(f.known, m.Node)
+		f.reservation.members[m.Node], f.joining = m.Peer, m.Peer.Cluster
 	case m.Peer.HasCluster():
-		f.end(Cluster{m.Peer.Cluster, true})
+		f.end(Cluster{ID: m.Peer.Cluster, Joined: true})
 	case len(f.voters) < 2 || slices.ContainsFunc(f.voters, func(v config.Voter) bool { return v.ID == m.Node }):
 		f.known[m.Node] = m.Peer
 	}
@@ -181,7 +177,7 @@ func (f *founder) changed(ctx *actors.Context, m *peer.Changed) {
 
 // promise decides whether another node may found the cluster.
 func (f *founder) promise(now time.Duration, node protocol.NodeID) bool {
-	if f.done == nil || f.until > now && f.promised != node {
+	if f.done == nil || f.joining != "" || f.until > now && f.promised != node {
 		return false
 	}
 	f.promised, f.until = node, now+promiseKept
@@ -190,7 +186,7 @@ func (f *founder) promise(now time.Duration, node protocol.NodeID) bool {
 
 // ask asks all others to wait for this node, if it is the one to found and nothing is under way.
 func (f *founder) ask(ctx *actors.Context) {
-	if f.done == nil || f.until > ctx.Mono() || f.expect == 0 || len(f.known)+1 < f.expect {
+	if f.done == nil || f.joining != "" || f.until > ctx.Mono() || f.expect == 0 || len(f.known)+1 < f.expect {
 		return
 	}
 	nodes := slices.Sorted(maps.Keys(f.known))
@@ -226,9 +222,77 @@ func (f *founder) judge() {
 	}
 }
 
-func (f *founder) end(c Cluster) {
+func (f *founder) end(c Cluster)  { f.finish(c, nil) }
+func (f *founder) fail(err error) { f.finish(Cluster{}, err) }
+
+func (f *founder) finish(c Cluster, err error) {
 	if f.done != nil {
-		f.done(c, nil)
+		f.done(c, err)
 		f.done = nil
 	}
+}
+
+// A node without node.id keeps the ID in its directories. With empty ones it looks for its cluster under a provisional
+// ID, and then asks the controller for a free one.
+
+const (
+	// provisionalFrom is the lowest provisional ID. Nodes with a node.id have lower ones, and so bootstrap the cluster.
+	provisionalFrom = 1 << 30
+	// duplicateMax is how long others may take an earlier process for this node. One that waited longer would get the
+	// ID as soon as its owner restarts.
+	duplicateMax = 10 * time.Second
+)
+
+func provisionalID(r env.Rand) protocol.NodeID {
+	return protocol.NodeID(provisionalFrom + r.Uint64()%provisionalFrom)
+}
+
+// reservation is a founder's search for a free ID.
+type reservation struct {
+	members map[protocol.NodeID]peer.Identity // the linked nodes of a cluster
+	request uint64                            // in flight; 0 is none
+	tries   int
+}
+
+// reserve asks the linked members in turn. One that is not the controller names it.
+func (f *founder) reserve(ctx *actors.Context) {
+	r := &f.reservation
+	if r.request != 0 || len(r.members) == 0 {
+		return
+	}
+	r.tries++
+	nodes := slices.Sorted(maps.Keys(r.members))
+	member := r.members[nodes[r.tries%len(nodes)]]
+	if upgrade.IsEarlierRelease(member.Features) {
+		f.fail(fmt.Errorf("%w: node %d runs a release that cannot assign an ID: set node.id to a free one",
+			cluster.ErrNotTaken, member.Node))
+		return
+	}
+	f.joining = member.Cluster
+	request := &protocol.ReserveNodeID{Request: f.self.Directory}
+	r.request = ctx.Request(member.Router(protocol.ControllerRouter), request, promiseWait)
+}
+
+func (f *founder) reserved(m *protocol.BrokerRegistered) {
+	f.reservation.request = 0
+	switch {
+	case !m.Failed():
+		f.end(Cluster{ID: f.joining, Joined: true, Node: &m.Node})
+	case m.Peer != "":
+		f.links.Connect(m.Controller, m.Peer)
+	}
+}
+
+// checkDuplicate ends the search once other nodes have refused the ID for duplicateMax. Call it every foundPause.
+func (f *founder) checkDuplicate() {
+	for _, where := range slices.Sorted(maps.Keys(f.wait.trouble)) {
+		if t := f.wait.trouble[where]; t.end == peer.EndedDuplicate {
+			f.duplicateFor += foundPause
+			if f.duplicateFor > duplicateMax {
+				f.fail(fmt.Errorf("%w: %s, or leave it out", cluster.ErrNotTaken, t.why))
+			}
+			return
+		}
+	}
+	f.duplicateFor = 0
 }

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/raft"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -142,4 +144,37 @@ func (n *Node) forgetOrigin() {
 	if err := n.adopted.each([]string{storage.OriginName}, n.adopted.fs.Remove); err != nil {
 		n.log.Warn("cannot remove "+storage.OriginName, "error", err)
 	}
+}
+
+// storedIdentity returns the meta.properties of a directory that belongs to a cluster; no ClusterID if none does.
+func storedIdentity(e env.Env, b *config.Broker) (storage.MetaProperties, error) {
+	for _, path := range append(slices.Clone(b.LogDirs), b.MetadataLogDir) {
+		files, err := e.LookFS(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		d := directory{fs: files}
+		if err == nil {
+			err = errors.Join(d.look(), files.Close())
+		}
+		if err != nil {
+			return d.meta, fmt.Errorf("directory %q: %w", path, err)
+		}
+		if d.meta.ClusterID != "" {
+			return d.meta, nil
+		}
+	}
+	return storage.MetaProperties{}, nil
+}
+
+// WithStoredID returns the settings with the node.id of their directories, unless they name one.
+func WithStoredID(e env.Env, b *config.Broker) (*config.Broker, error) {
+	if b.NamesID() {
+		return b, nil
+	}
+	stored, err := storedIdentity(e, b)
+	if err != nil || stored.ClusterID == "" {
+		return b, err
+	}
+	return b.WithID(stored.NodeID), nil
 }

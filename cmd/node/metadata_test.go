@@ -114,7 +114,7 @@ func TestRejoinedNodeHasANewMemberIDAndLeadsItsOnlyReplicas(t *testing.T) {
 	}
 	f.ready(f.ships...)
 	s := f.ships[0]
-	s.create("t", 3)
+	s.createUnreplicated("t", 3)
 	f.world.RunFor(time.Second)
 	before := s.node.self.Directory
 	s.Process().Kill()

@@ -72,7 +72,7 @@ func TestRecoveredNodeKeepsAReplicaThatItsMetadataAssignsElsewhere(t *testing.T)
 	}
 	f.ready(f.ships...)
 	s := f.ships[0]
-	moved := protocol.TopicPartition{Topic: s.create("t", 2).ID}
+	moved := protocol.TopicPartition{Topic: s.createUnreplicated("t", 2).ID}
 	if s.node.Table().Get(moved) != nil {
 		moved.Partition = 1
 	}

@@ -49,6 +49,7 @@ func All() []Scenario {
 		{"streams", "the cluster with instances of a streams application, which die, too: counts, windows and joins are exact (KIP-1071, KIP-447)", Streams},
 		{"log-dirs", "any of the swarms while replicas move between log directories: after every crash one of them has the log (KIP-113; KAFKA-16297)", LogDirs},
 		{"operator", "disks are replaced, restored, corrupt or full: no committed record is lost", Operator},
+		{"drift", "a node joins or restarts with settings that delete more: no record is lost", driftedSettings},
 		{"combined", "restores, staggered starts, repair, moves, removals, full disks: no silent loss", Combined},
 		{"tiered", "any of the swarms with tiered topics and a faulty object store: uploads catch up", Tiered},
 		{"tiered-operator", "operator with tiered topics, and restores of the whole cluster", TieredOperator},

@@ -48,6 +48,7 @@ func TestStreams(t *testing.T) {
 
 func TestOperator(t *testing.T) {
 	each(t, "operator", 2*uint64(len(operatorFaults)))
+	each(t, "drift", 6)
 	// A compacted log is fetched again after an unclean election; a corrupt version; the only full log withdraws.
 	for _, seed := range []uint64{13938, 7435, 9534} {
 		if r := Operator(seed, nil); len(r.Violations) > 0 {

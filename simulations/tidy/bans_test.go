@@ -69,7 +69,8 @@ var grants = []struct{ where, what, why string }{
 	{"partition/storage/files.go", "sync.Mutex", "views on any goroutine share the cache of open files"},
 	{"partition/storage/log.go", "sync.Mutex", "a flush task beside the actor must not meet a truncation half way"},
 	{"partition/storage/writeback.go", "sync.Mutex", "disk workers that sync one file must all learn of its failure"},
-	{"partition/storage/verify.go", "sync.Mutex", "readers on any goroutine share which bytes of a segment were verified"},
+	{"partition/growth.go", "sync.Mutex", "the partitions of a log directory share how much each topic has grown"},
+	{"partition/storage/checked.go", "sync.Mutex", "readers on any goroutine share which bytes of a segment were verified"},
 }
 
 // threaded are the packages that may hold goroutines, channels and locks: the runtime, the world behind env, the edges, the programs.

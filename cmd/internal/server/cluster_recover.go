@@ -69,6 +69,9 @@ func ClusterRecover(a *shell.App) *cobra.Command {
 		if err != nil {
 			return row, err
 		}
+		if settings, err = node.WithStoredID(osenv.New(), settings); err != nil {
+			return row, startFailure(err, settings)
+		}
 		s, err := node.OpenSurvivor(osenv.New(), settings)
 		switch {
 		case errors.Is(err, node.ErrNoMetadata):

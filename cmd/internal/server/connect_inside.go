@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/condition"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/service/workerhealth"
@@ -59,11 +60,11 @@ func insideOf(a *shell.App, broker *config.Broker) *inside {
 }
 
 // conditions returns what is wrong with the worker and its connectors.
-func (in *inside) conditions() []condition.Found {
+func (in *inside) conditions(node protocol.NodeID) []condition.Found {
 	if in == nil {
 		return nil
 	}
-	return in.health.Conditions(int32(in.broker.NodeID), time.Now())
+	return in.health.Conditions(int32(node), time.Now())
 }
 
 // start returns at once. bound are the addresses at which the broker serves clients.

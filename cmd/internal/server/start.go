@@ -270,7 +270,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	stopConsole, stopTables := b.startConsole(n), tables.start(n)
 	warnOfReaders(log, settings) // they are ours: nobody is told to change somebody else's
 	log.Info("ready", slog.Int64("ms", time.Since(began).Milliseconds()), slog.String("version", shell.Version), slog.Any("kafka", n.KafkaAddresses()),
-		slog.Any("http", n.HTTPAddresses()), slog.String("cluster", n.ClusterID()), slog.Int("node", int(settings.NodeID)), slog.Any("dirs", settings.LogDirs))
+		slog.Any("http", n.HTTPAddresses()), slog.String("cluster", n.ClusterID()), slog.Int("node", int(n.ID())), slog.Any("dirs", settings.LogDirs))
 	idle, stop := context.WithCancel(ctx)
 	defer stop()
 	go trimWhenIdle(idle)

@@ -80,7 +80,7 @@ func (s *Service) reconcile(ctx context.Context, img *image.Image, running *sync
 	stale := s.runners
 	s.runners = map[protocol.TopicID]*runner{}
 	for t := range img.EachTopic {
-		if p, ok := t.Partition(0); !ok || p.Leader != s.settings.NodeID || !config.IsIceberg(t.Config) {
+		if p, ok := t.Partition(0); !ok || p.Leader != s.node.ID() || !config.IsIceberg(t.Config) {
 			continue
 		}
 		if s.node.IsSecretTopic(t.Name) { // the node reports the table as stopped

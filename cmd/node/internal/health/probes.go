@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/condition"
 	"github.com/troupe-broker/troupe/cmd/node/internal/optional"
 	"github.com/troupe-broker/troupe/group"
@@ -25,10 +26,10 @@ type Sources struct {
 	StoreOverdue func() time.Duration // of the object stores of tiered storage and backups
 	Traces       *otlp.Exporter       // nil without tracing.endpoint
 
-	Auditor     actors.PID               // zero without audit.dir
-	AuditCopier func() *actors.PID       // returns nil without audit.topic
-	Schemas     *store.Store             // nil unless the node serves the schema registry
-	Services    func() []condition.Found // may be nil
+	Auditor     actors.PID                              // zero without audit.dir
+	AuditCopier func() *actors.PID                      // returns nil without audit.topic
+	Schemas     *store.Store                            // nil unless the node serves the schema registry
+	Services    func(protocol.NodeID) []condition.Found // may be nil
 }
 
 func (s *Sources) node() int32 { return int32(s.NodeID) }

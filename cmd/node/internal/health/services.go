@@ -26,7 +26,7 @@ func (s *Sources) services(context.Context) []condition.Found {
 	if s.Services == nil {
 		return nil
 	}
-	return s.Services()
+	return s.Services(s.NodeID)
 }
 
 // objectStore finds a store that hangs. Tiered storage and the backup report only requests that have failed.

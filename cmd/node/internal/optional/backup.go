@@ -1,6 +1,7 @@
 package optional
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -31,7 +32,7 @@ func (b *Backups) Start(tiered *Tiered) (err error) {
 	}
 	c := backup.Config{
 		Node: b.Node, Table: b.Table, URL: s.BackupURL(), Keys: s.BackupKeys(), Limits: tiered.limits,
-		Interval: s.Duration("backup.interval.ms"), Retention: s.Duration("backup.retention.ms"),
+		Interval: s.Duration("backup.interval.ms"), Retention: b.retention,
 		Metadata: b.metadata, Kind: b.topicKinds(), Reads: restore.Reads, Committing: txn.Committing,
 		Remember: func(text string) { b.setFinding(config.BackupSeries, text) },
 		SetAlarm: func(text string) { b.setFinding(config.BackupDamage, text) },
@@ -137,4 +138,9 @@ func (b *Backups) Check() error {
 		return errors.New("the last restore point is overdue, or there is another problem; run 'troupe backup status'")
 	}
 	return nil
+}
+
+// retention is the longest backup.retention.ms of any node, once the metadata is known.
+func (b *Backups) retention() time.Duration {
+	return cmp.Or(b.Images.Broker(), b.Settings).Duration("backup.retention.ms")
 }

@@ -166,7 +166,7 @@ func (a *auditor) skipExpired(series Series, r *audited, done func(error)) {
 			done(err)
 			return
 		}
-		limit := a.ctx.Now().UnixMilli() - a.config.Retention.Milliseconds()
+		limit := a.ctx.Now().UnixMilli() - a.config.retention().Milliseconds()
 		series.Search(e.Header, limit, func(expiry points.Ref, err error) {
 			r.expiry = expiry
 			r.oldest = max(r.oldest, e.Oldest.Point, expiry.Point)

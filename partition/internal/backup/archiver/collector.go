@@ -53,7 +53,7 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 	p := &sweep{Series: Open(c.root, w.series), latest: w.catalog, now: ctx.Now().UnixMilli()}
 	p.findings = findings{series: w.series}
 	p.encrypts = c.config.encrypts
-	p.run(c.config.Retention, func(err error) {
+	p.run(c.config.retention(), func(err error) {
 		if err != nil {
 			p.err = fmt.Errorf("cannot expire restore points: %w", err)
 			if was == nil || was.err == nil {
@@ -71,7 +71,7 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 
 // passEvery is the pause of the collector and the auditor.
 func (s *Service) passEvery(problem bool) time.Duration {
-	every := max(s.config.Interval, min(s.config.Retention/10, passEveryMax))
+	every := max(s.config.Interval, min(s.config.retention()/10, passEveryMax))
 	if problem {
 		return min(every, 5*s.config.Interval)
 	}

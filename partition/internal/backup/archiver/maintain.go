@@ -47,7 +47,7 @@ func (a *agent) nextWork(l *points.Log, now int64) tiering.Work {
 	w := a.config.Limits.NextWork(l.Head(), &protocol.LogConfig{Remote: protocol.RemoteConfig{LocalTime: -1}}, now)
 	// Deleted records must not stay for ever in a chunk with others.
 	if w.Kind == tiering.NoWork && len(l.Extents) > 0 && l.Extents[0].Base < l.Start &&
-		now-l.Extents[0].Uploaded > a.config.Retention.Milliseconds() {
+		now-l.Extents[0].Uploaded > a.config.retention().Milliseconds() {
 		return tiering.Work{Kind: tiering.Merge, Extents: l.Extents[:1]}
 	}
 	return w

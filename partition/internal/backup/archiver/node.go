@@ -29,9 +29,11 @@ type Config struct {
 	Store, Tiered env.ObjectStore
 	URL           string
 	// Keys is backup.encryption.key, and is not empty.
-	Keys                []string
-	Interval, Retention time.Duration // a negative retention is unlimited
-	Limits              tiering.Limits
+	Keys     []string
+	Interval time.Duration
+	// Retention returns backup.retention.ms as of now; negative is unlimited. Any goroutine may call it.
+	Retention func() time.Duration
+	Limits    tiering.Limits
 
 	Uploads  func() (atOnce int, bytesPerSecond int64)
 	Metadata func() Metadata
@@ -117,6 +119,13 @@ type Service struct {
 	audited  atomic.Pointer[audited]  // by the auditor
 }
 
+func (c *Config) retention() time.Duration {
+	if retention := c.Retention(); retention >= 0 {
+		return retention
+	}
+	return math.MaxInt64
+}
+
 // Start spawns the actors. They wait until the metadata is ready.
 func Start(system *actors.System, c Config) (*Service, error) {
 	s := &Service{
@@ -124,9 +133,6 @@ func Start(system *actors.System, c Config) (*Service, error) {
 		started: system.Clock().Now(),
 	}
 	s.config.Limits.UploadInterval = c.Interval
-	if c.Retention < 0 {
-		s.config.Retention = math.MaxInt64
-	}
 	var err error
 	s.agent, err = system.Spawn(actors.Spec{Name: "backup-agent", New: s.newAgent})
 	if err != nil {
@@ -201,7 +207,8 @@ func (s *Service) Status() Status {
 	}
 	r, now := cmp.Or(s.heard.Load(), &report{Coordinator: protocol.NoNode}), s.system.Clock().Now()
 	out := Status{
-		Enabled: true, URL: s.config.URL, Series: r.Series, Interval: s.config.Interval, Retention: s.config.Retention,
+		Enabled: true, URL: s.config.URL, Series: r.Series, Interval: s.config.Interval,
+		Retention:   s.config.Retention(),
 		Coordinator: r.Coordinator, Latest: r.Latest, Oldest: r.Oldest, Age: now.Sub(s.started), Bytes: r.Bytes,
 		PendingBytes: s.pending.Load(), Pins: r.Pins, Requests: map[string]int64{}, Errors: map[string]int64{},
 		Uploaded: s.bucket.Uploaded.Load(), Downloaded: s.bucket.Downloaded.Load(), Failure: r.Failure,
@@ -214,9 +221,6 @@ func (s *Service) Status() Status {
 	out.Warning = s.warning(meta, r)
 	out.Damaged = r.Damaged
 	out.Omitted = r.Omitted
-	if out.Retention == math.MaxInt64 {
-		out.Retention = -1
-	}
 	what := "there is no restore point after"
 	if r.Latest.Point > 0 {
 		what = "the last restore point is older than"

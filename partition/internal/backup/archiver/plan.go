@@ -186,7 +186,7 @@ func (a *agent) renew(p *plan, v *view.View, d *draft) {
 		if r := view.OfView(v).Remote; r != nil && r.Head != nil {
 			size += r.Head.Bytes() - remoteBytes(r.Head, v.LocalStartOffset())
 		}
-		old := p.now-d.log.Extents[0].Uploaded > a.config.Retention.Milliseconds()
+		old := p.now-d.log.Extents[0].Uploaded > a.config.retention().Milliseconds()
 		if bytes := d.log.Bytes(); bytes > 2*size+a.config.Limits.ObjectBytes/8 || old && bytes > size {
 			d.next = newDraft(nil)
 			d.next.restart(*d.log, v, v.LogStartOffset, a.ticket(), p.now)

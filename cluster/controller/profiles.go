@@ -1,0 +1,91 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/image"
+)
+
+// The metadata holds each node's static values of the settings that belong to the cluster. A new node must have values
+// that a member has. Members may differ, since that is how a rolling restart changes a setting.
+
+// profiles returns those of the registered nodes that have one, except that of one node.
+func profiles(img *image.Image, except protocol.NodeID) (all []config.Profile, nodes []protocol.NodeID) {
+	for _, n := range img.Nodes() {
+		if p := img.Notes(image.ProfileResource(n.ID)); len(p) > 0 && n.ID != except {
+			all = append(all, p)
+			nodes = append(nodes, n.ID)
+		}
+	}
+	return all, nodes
+}
+
+func noteProfile(img *image.Image, node protocol.NodeID, p config.Profile) []image.Record {
+	resource := image.ProfileResource(node)
+	return replaceConfig(resource, img.Notes(resource), p)
+}
+
+// CheckSettings is why the settings of a starting node keep it out of the cluster; no fault if they do not.
+func CheckSettings(img *image.Image, r *protocol.Registration) protocol.Fault {
+	before, registered := img.Node(r.Node)
+	others, _ := profiles(img, r.Node)
+	own := config.Profile(r.Profile)
+	switch {
+	case len(own) == 0 || len(others) == 0 || registered && before.Incarnation == r.Incarnation:
+		return protocol.Fault{}
+	case registered && hasItsData(before, r):
+		return checkRestarted(own, img.Notes(image.ProfileResource(r.Node)), others)
+	}
+	var conflicts []string
+	for _, key := range config.Differences(img.DefaultBrokerConfig(), append(others, own)...) {
+		if !slices.ContainsFunc(others, func(p config.Profile) bool { return p.Value(key) == own.Value(key) }) {
+			conflict := fmt.Sprintf("%s is %q here and %q in the cluster", key, own.Value(key), others[0].Value(key))
+			conflicts = append(conflicts, conflict)
+		}
+	}
+	if len(conflicts) == 0 {
+		return protocol.Fault{}
+	}
+	return fault(protocol.InvalidConfig, strings.Join(conflicts, "; ")+
+		": a new node needs the cluster's values; to change them, restart the members with the new ones first")
+}
+
+// checkRestarted refuses a member that has lost a line which still keeps clients out of other nodes.
+func checkRestarted(own, earlier config.Profile, others []config.Profile) protocol.Fault {
+	var lost []string
+	for _, e := range own.Dropped(earlier) {
+		if slices.ContainsFunc(others, func(p config.Profile) bool { return p.Value(e.Key) == e.Value }) {
+			lost = append(lost, fmt.Sprintf("%s is not set here and %q in the cluster", e.Key, e.Value))
+		}
+	}
+	if len(lost) == 0 {
+		return protocol.Fault{}
+	}
+	return fault(protocol.InvalidConfig, strings.Join(lost, "; ")+
+		": add the setting again; to change it, set the new value explicitly, even an empty one")
+}
+
+// DifferingSettings describes each shared setting in which the registered nodes differ.
+func DifferingSettings(img *image.Image) (descriptions []string) {
+	all, nodes := profiles(img, protocol.NoNode)
+	for _, key := range config.Differences(img.DefaultBrokerConfig(), all...) {
+		var values, parts []string
+		having := map[string][]string{}
+		for i, p := range all {
+			value := p.Value(key)
+			if having[value] == nil {
+				values = append(values, value)
+			}
+			having[value] = append(having[value], image.BrokerResource(nodes[i]))
+		}
+		for _, value := range values {
+			parts = append(parts, fmt.Sprintf("%q on node %s", value, strings.Join(having[value], ", ")))
+		}
+		descriptions = append(descriptions, key+" is "+strings.Join(parts, " and "))
+	}
+	return descriptions
+}
