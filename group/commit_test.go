@@ -157,21 +157,16 @@ func TestAPartitionThatFailsTakesItsShardAlongAndBringsItBack(t *testing.T) {
 	}
 }
 
-func TestADeletedInternalTopicTakesItsGroupsAlong(t *testing.T) {
+func TestTheOffsetsTopicCannotBeDeleted(t *testing.T) {
 	w := newWorld(t)
 	w.commit("g", at("t", 0, 5))
-	member := w.generation("g", "")[0]
-	done := false
-	w.node.System().Ask(w.controller(), &protocol.DeleteTopics{Topics: []protocol.TopicRef{{Name: protocol.OffsetsTopic}}}, time.Minute, func(any, error) { done = true })
-	parked := send[*protocol.GroupJoined](w, w.coordinator("g"), w.joining("g", ""))
-	w.until("the topic is deleted", func() bool { return done })
-	w.until("a parked join is answered", func() bool { return *parked != nil })
-	w.until("its shards are gone", func() bool { return len(w.node.Groups().GroupShards()) == 0 })
-	w.expect("g", "t", 0, -1) // it is made anew
-	if code := member.heartbeat(); code != protocol.UnknownMemberID {
-		t.Errorf("a member of before: %s", code.Name())
+	request := &protocol.DeleteTopics{Topics: []protocol.TopicRef{{Name: protocol.OffsetsTopic}}}
+	var answer any
+	w.node.System().Ask(w.controller(), request, time.Minute, func(a any, _ error) { answer = a })
+	w.until("the request is answered", func() bool { return answer != nil })
+	if row := answer.(*protocol.TopicsDeleted).Topics[0]; row.Code != protocol.InvalidRequest {
+		t.Errorf("got %+v", row)
 	}
-	w.commit("g", at("t", 0, 6))
 	w.kill()
-	w.expect("g", "t", 0, 6)
+	w.expect("g", "t", 0, 5)
 }

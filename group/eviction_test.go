@@ -165,6 +165,27 @@ func TestDormantTransactionalIDsExpire(t *testing.T) {
 	}
 }
 
+func TestAFencedProducerCannotResumeAnEvictedID(t *testing.T) {
+	w := newWorld(t, set("transaction.coordinator.max.ids", "4"))
+	zombie := *w.producer("job-0")
+	w.producer("job-0")
+	for i := range 20 {
+		w.sim.RunFor(15 * time.Second)
+		w.producer(fmt.Sprint("job-", i+1))
+	}
+	w.kill()
+	w.sim.RunFor(5 * time.Second)
+	if slices.Contains(w.listedIDs(), "job-0") {
+		t.Fatal("the ID was not evicted")
+	}
+	got := ask[*protocol.TransactionsInitialized](w, w.transactions("job-0"), &protocol.InitTransactions{
+		TransactionalID: "job-0", Timeout: time.Minute, ProducerID: zombie.pid, ProducerEpoch: zombie.epoch,
+	})
+	if got.Code != protocol.ProducerFenced {
+		t.Errorf("got %+v", got)
+	}
+}
+
 // Each command meets its ID in any phase of suspension and eviction.
 func TestRequestsThatRaceWithEvictionAreAnswered(t *testing.T) {
 	for seed := range uint64(5) {

@@ -32,6 +32,7 @@ type groupActor struct {
 	// What the machine is told of topics as soon as nothing of it is under way.
 	topicsDeleted []offsets.Topic
 	topicsChanged bool
+	topicsGrown   bool // partitions may have been added
 }
 
 func newGroupActor(state *whole.Group, c core) *groupActor {
@@ -54,7 +55,7 @@ func (g *groupActor) Receive(ctx *actors.Context, msg any) {
 		g.resume(ctx)
 	case *protocol.FetchOffsets:
 		g.seen++
-		ctx.Send(m.ReplyTo, g.Fetch(m))
+		ctx.Send(m.ReplyTo, g.Fetch(g.now(ctx), m))
 	case step.Command:
 		g.seen++
 		g.command(ctx, m)
@@ -74,6 +75,8 @@ func (g *groupActor) Receive(ctx *actors.Context, msg any) {
 		g.weigh()
 		g.Loaded(g.now(ctx), &g.out)
 		g.finish(ctx)
+		g.topicsGrown = true
+		g.lookAtTopics(ctx)
 	case actors.Stopping:
 		g.end(ctx, protocol.NotCoordinator)
 		g.account(0)
@@ -99,11 +102,13 @@ func (g *groupActor) notice(ctx *actors.Context, msg any) {
 			g.Sweep(g.now(ctx), &g.out)
 			g.finish(ctx)
 		}
+		g.topicsGrown = true // an earlier attempt may have failed
+		g.lookAtTopics(ctx)
 	case *topicsDeleted:
 		g.topicsDeleted = append(g.topicsDeleted, m.topics...)
 		g.lookAtTopics(ctx)
 	case *topicsChanged:
-		g.topicsChanged = true
+		g.topicsChanged, g.topicsGrown = true, true
 		g.lookAtTopics(ctx)
 	case *settingsChanged:
 		g.Reconfigure()
@@ -214,6 +219,12 @@ func (g *groupActor) lookAtTopics(ctx *actors.Context) {
 		g.TopicsDeleted(g.topicsDeleted, &g.out)
 		g.topicsDeleted = nil
 		g.finish(ctx)
+	}
+	if !g.busy && g.topicsGrown {
+		g.topicsGrown = !g.StartAddedPartitions(g.now(ctx), &g.out)
+		if len(g.out.Records) > 0 {
+			g.finish(ctx)
+		}
 	}
 	if !g.busy && g.topicsChanged {
 		g.topicsChanged = false

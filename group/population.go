@@ -168,6 +168,9 @@ func (p *place) admit(ctx *actors.Context, k kind, id string, user capacity.User
 	all, limit := &p.population, p.limit(k)
 	r := refusal{account: &all.counts[k], limit: capacity.TransactionalIDs, most: limit, user: user, id: id}
 	code := protocol.None
+	if resumes(m) && p.isCrowded(k) {
+		return protocol.ProducerFenced // the ID may have been evicted after a newer instance took it over
+	}
 	switch {
 	case k == groups && !all.counts[k].Admits(user, 1, limit):
 		r.limit, r.client = capacity.Groups, clientOf(m)
@@ -182,6 +185,12 @@ func (p *place) admit(ctx *actors.Context, k kind, id string, user capacity.User
 		p.refused(ctx, r)
 	}
 	return code
+}
+
+// resumes reports whether a producer that has been running asks for its next epoch.
+func resumes(m step.Command) bool {
+	c, ok := m.(*protocol.InitTransactions)
+	return ok && c.ProducerID != protocol.NoProducerID
 }
 
 // refusal is a request that a limit has stopped.

@@ -139,6 +139,8 @@ func (d *decider) grow(c *protocol.CreatePartitions, g *protocol.GrowTopic, t *i
 	f := d.mutate(c.By, c.Strict, more)
 	if !f.Failed() && !c.ValidateOnly {
 		d.addPartitions(out, has)
+		note := image.GrowthNote(protocol.TopicPartition{Topic: t.ID, Partition: has}, d.now.Wall)
+		d.add(replaceConfig(image.GrowthResource, nil, []protocol.ConfigEntry{note})...)
 	}
 	return f
 }

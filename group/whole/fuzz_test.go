@@ -176,7 +176,7 @@ func (s *stage) take(msg any) {
 		s.finish(out, m)
 		return
 	case *protocol.FetchOffsets:
-		s.g.Fetch(m)
+		s.g.Fetch(s.now, m)
 		return
 	case *txnEnded:
 		s.g.EndTxn(m.ProducerID, m.Commit)

@@ -36,6 +36,7 @@ type Group struct {
 	tasks    *tasks.Group
 	offsets  *offsets.State
 
+	added          addedPartitions
 	membersWritten time.Time // of the latest record that is not about an offset
 
 	writing *writing // nil if nothing is under way but commits
@@ -181,6 +182,7 @@ func (g *Group) TopicsChanged(now step.Now, out *step.Out) {
 
 // Loaded begins the sessions of the members found in the log.
 func (g *Group) Loaded(now step.Now, out *step.Out) {
+	g.noteGrowth(now.Image, true)
 	if m := g.members(); m != nil {
 		m.Loaded(now, out)
 		g.decided(out)

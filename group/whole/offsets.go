@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
@@ -61,11 +62,13 @@ func (g *Group) checkCommit(m *protocol.CommitOffsets) protocol.Code {
 }
 
 // Fetch answers with committed offsets, at any time.
-func (g *Group) Fetch(m *protocol.FetchOffsets) any {
+func (g *Group) Fetch(now step.Now, m *protocol.FetchOffsets) any {
 	if code := g.asMembers().CheckFetch(m); code != protocol.None {
 		return m.Failed(code)
 	}
-	return g.offsets.Fetch(m)
+	fetched := g.offsets.Fetch(m)
+	g.fillAdded(now.Image, fetched.Offsets)
+	return fetched
 }
 
 // deleteOffsets removes positions of topics nobody is subscribed to. Source: OffsetMetadataManager.deleteOffsets.
@@ -79,6 +82,11 @@ func (g *Group) deleteOffsets(m *protocol.DeleteOffsets, out *step.Out) {
 		return
 	}
 	g.offsets.Delete(m, g.asMembers().Subscribed, out)
+	if len(out.Records) > 0 {
+		maps.DeleteFunc(g.added.first, func(t offsets.Topic, _ int32) bool {
+			return slices.ContainsFunc(m.Offsets, func(w protocol.WantedOffset) bool { return w.Topic == t.Name })
+		})
+	}
 	g.removed(out)
 }
 
@@ -91,6 +99,7 @@ func (g *Group) delete(m *protocol.DeleteGroup, out *step.Out) {
 	}
 	if code == protocol.None {
 		g.offsets.DeleteAll(out)
+		g.added.first = nil
 		if g.logged() {
 			out.Records = append(out.Records, g.members().Tombstone()...)
 		}
@@ -99,7 +108,7 @@ func (g *Group) delete(m *protocol.DeleteGroup, out *step.Out) {
 	out.Answer(m, m.Failed(code))
 }
 
-// removed notes that the records are tombstones, each of them right by itself, after which there is nothing to go on with.
+// removed notes that each of the records is right by itself, as tombstones are, after which there is nothing to go on with.
 func (g *Group) removed(out *step.Out) {
 	if out.Divisible = true; len(out.Records) > 0 {
 		g.writing = &writing{}

@@ -163,7 +163,7 @@ func (s *stage) do(words []string) {
 		s.g.Commit(s.now, m, out)
 		s.finish(out, m)
 	case "fetch":
-		s.say(s.g.Fetch(&protocol.FetchOffsets{Head: head, Generation: -1, All: true, RequireStable: arg["stable"] == "true"}))
+		s.say(s.g.Fetch(s.now, &protocol.FetchOffsets{Head: head, Generation: -1, All: true, RequireStable: arg["stable"] == "true"}))
 	case "end":
 		s.g.EndTxn(protocol.ProducerID(num("producer", 0)), arg["commit"] == "true")
 	case "append":

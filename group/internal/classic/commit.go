@@ -83,6 +83,9 @@ func (g *Group) Subscribed(topic string) bool {
 	return found
 }
 
+// KnowsSubscriptions reports whether Subscribed is exact.
+func (g *Group) KnowsSubscriptions() bool { return g.topicsKnown }
+
 // readTopics finds out what the members are subscribed to. Source: ClassicGroup.computeSubscribedTopics.
 func (g *Group) readTopics() {
 	g.topics, g.topicsKnown = nil, false

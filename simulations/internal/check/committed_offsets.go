@@ -68,7 +68,7 @@ func checkRegister(x *Index, key protocol.TopicPartition, ops []*GroupOp, ends m
 		}
 		z := zones[op.Number]
 		switch {
-		case op.Number == 0:
+		case op.Number == 0 || z == nil && x.startsAddedPartition(op):
 			out = append(out, missingOffset(x, key, op, order, deletes)...)
 			continue
 		case z == nil && x.meantForFormer(op):
@@ -93,6 +93,13 @@ func checkRegister(x *Index, key protocol.TopicPartition, ops []*GroupOp, ends m
 		}
 	}
 	return append(out, overlaps(key, order)...)
+}
+
+// startsAddedPartition reports whether a fetch saw the offset 0 with which the coordinator starts an added partition.
+// Like no offset at all, that must not hide a commit.
+func (x *Index) startsAddedPartition(fetch *GroupOp) bool {
+	t := x.topics[fetch.Key.Topic]
+	return fetch.Number < 0 && fetch.Offset == 0 && t != nil && t.AddedFrom > 0 && fetch.Key.Partition >= t.AddedFrom
 }
 
 // meantForFormer reports whether what a fetch saw was committed by name for another topic of that name: its request arrived when that one

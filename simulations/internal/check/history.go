@@ -153,6 +153,8 @@ type Topic struct {
 	Compacted bool
 	// LogAppendTime is set when the broker assigns timestamps.
 	LogAppendTime bool
+	// AddedFrom is the first partition that the topic was not created with; 0 if it never grows.
+	AddedFrom int32
 }
 
 // History is everything the checkers see.

@@ -184,6 +184,7 @@ func (s *Stage) nextValues(n int) []int64 {
 func (s *Stage) addTopic(t *Topic) {
 	s.topics = append(s.topics, t)
 	s.all = append(s.all, t)
+	t.AddedFrom = t.Partitions
 	s.Rec.Topic(t.Topic)
 }
 
