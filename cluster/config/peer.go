@@ -2,6 +2,8 @@ package config
 
 import (
 	"net/netip"
+	"slices"
+	"strings"
 )
 
 // Peer is how a node meets the other nodes of its cluster.
@@ -67,15 +69,49 @@ func (b *Broker) peer() error {
 	return nil
 }
 
-// ProtectPeers refuses, as protected.mode wants it, a node to which anybody on the network could say to be another one. Unlike a client that is turned away he would
-// need no login and no right.
+// ProtectPeers refuses a peer listener that is easier to enter or to overhear than the client listeners. Whoever enters
+// it has full access. An explicit peer.secret.required=false or peer.security.protocol=PLAINTEXT accepts that.
 func (b *Broker) ProtectPeers() error {
-	if b.Peer.Listener == "" || b.Peer.Authenticates() || !elsewhere(b.Peer.Listener) || !b.Bool("protected.mode") {
+	p, remote := b.Peer, elsewhere(b.Peer.Listener)
+	if p.Listener == "" {
 		return nil
 	}
-	if b.Peer.Secret != "" {
-		return unhonoured("protected.mode", "peer.secret.required=false lets anyone who reaches peer.listeners "+
-			"connect as a node: remove it, or keep --open until all nodes have the peer.secret")
+	if remote && !p.Authenticates() && b.Bool("protected.mode") {
+		if p.Secret != "" {
+			return unhonoured("protected.mode", "peer.secret.required=false lets anyone who reaches peer.listeners "+
+				"connect as a node: remove it, or keep --open until all nodes have the peer.secret")
+		}
+		return unhonoured("protected.mode", "Anyone who reaches peer.listeners can connect as a node with full "+
+			"access: add peer.secret=SECRET, the same on all nodes, or use --open on a trusted network")
 	}
-	return unhonoured("protected.mode", "Anyone who reaches peer.listeners can connect as a node with full access: add peer.secret=SECRET, the same on all nodes, or use --open on a trusted network")
+	if p.Secret == "" && !p.SecretOptional && b.allExposed(remote, b.identifiesClients) {
+		return unhonoured("peer.secret", "Clients must authenticate, but anyone who reaches peer.listeners can "+
+			"connect as a node with full access: add peer.secret=SECRET, the same on all nodes")
+	}
+	const protocol, interBroker = "peer.security.protocol", "inter.broker.listener.name"
+	if _, chosen := Find(b.values.Static, protocol); chosen {
+		return nil
+	}
+	const remedy = ", but nodes would replicate records in cleartext: set " + protocol + " to SSL, or else to PLAINTEXT"
+	for _, l := range slices.Concat(b.Listeners, b.NotServed) {
+		if l.Encrypts() && strings.EqualFold(l.Name, b.String(interBroker)) {
+			return unhonoured(protocol, interBroker+" names a TLS listener"+remedy)
+		}
+	}
+	if remote && b.allExposed(remote, Listener.Encrypts) {
+		return unhonoured(protocol, "Clients must use TLS"+remedy)
+	}
+	return nil
+}
+
+// allExposed reports whether there are client listeners with a property, and none without it that as many machines can
+// reach: all, if remote, or else this one.
+func (b *Broker) allExposed(remote bool, has func(Listener) bool) bool {
+	exception := func(l Listener) bool { return !has(l) && (!remote || elsewhere(l.Address())) }
+	return slices.ContainsFunc(b.Listeners, has) && !slices.ContainsFunc(b.Listeners, exception)
+}
+
+func (b *Broker) identifiesClients(l Listener) bool {
+	_, mode := b.SSL(l)(sslClientAuth)
+	return l.Authenticates() || l.Encrypts() && strings.EqualFold(mode, "required")
 }

@@ -224,7 +224,11 @@ func (t *teller) user(name string, mechanism protocol.ScramMechanism, removed bo
 	case len(has) == 0:
 		text = "user created"
 	}
-	t.add(text, slog.String("user", name), slog.String("mechanism", mechanism.String()))
+	attrs := []slog.Attr{slog.String("user", name), slog.String("mechanism", mechanism.String())}
+	if len(has) == 0 && slices.Contains(DeletedUsersWithACLs(t.img), name) {
+		attrs = append(attrs, slog.String("warning", "it gets the ACLs of a deleted user with the same name"))
+	}
+	t.add(text, attrs...)
 }
 
 // token tells of a delegation token; its id is no secret.

@@ -33,6 +33,7 @@ func (d *decider) alterScramCredentials(c *protocol.AlterScramCredentials) *prot
 			d.add(scramRecord(change))
 		}
 	}
+	d.records = withDeletedUsers(d.img, d.records)
 	out := &protocol.ScramCredentialsAltered{Answer: protocol.Answer{ID: c.ID}}
 	for _, user := range c.Users() {
 		out.Users = append(out.Users, protocol.UserResult{User: user, Fault: faults[user]})

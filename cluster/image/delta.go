@@ -21,6 +21,7 @@ type Delta struct {
 	BrokerConfigs []string           // broker ids; "" is the cluster-wide default
 	GroupConfigs  []string           // group ids
 	Users         []string           // whose credentials were set or removed
+	Tokens        bool               // delegation tokens were set or removed
 	ACLs          bool               // rules of who may do what came or went
 	Quotas        bool               // quotas of clients were set or removed
 	Nodes         []protocol.NodeID  // registered, changed or unregistered
@@ -29,7 +30,7 @@ type Delta struct {
 
 // Empty reports that nothing changed but the offset.
 func (d *Delta) Empty() bool {
-	return len(d.Partitions)+len(d.TopicsCreated)+len(d.TopicsDeleted)+len(d.TopicsGone)+len(d.TopicConfigs)+len(d.BrokerConfigs)+len(d.GroupConfigs)+len(d.Users)+len(d.Nodes) == 0 && !d.Features && !d.ACLs && !d.Quotas
+	return len(d.Partitions)+len(d.TopicsCreated)+len(d.TopicsDeleted)+len(d.TopicsGone)+len(d.TopicConfigs)+len(d.BrokerConfigs)+len(d.GroupConfigs)+len(d.Users)+len(d.Nodes) == 0 && !d.Features && !d.ACLs && !d.Quotas && !d.Tokens
 }
 
 // Merge appends a later delta.
@@ -45,6 +46,7 @@ func (d *Delta) Merge(later Delta) {
 	d.Users = append(d.Users, later.Users...)
 	d.Nodes = append(d.Nodes, later.Nodes...)
 	d.Features, d.ACLs, d.Quotas = d.Features || later.Features, d.ACLs || later.ACLs, d.Quotas || later.Quotas
+	d.Tokens = d.Tokens || later.Tokens
 	d.normalize()
 }
 
@@ -107,6 +109,8 @@ func Difference(from, to *Image) Delta {
 	})
 	d.Features = len(differing(treesOf(from).features, treesOf(to).features,
 		func(a, b int16) bool { return a == b })) > 0
+	d.Tokens = len(differing(treesOf(from).tokens, treesOf(to).tokens,
+		func(a, b *protocol.DelegationToken) bool { return a.Expiry == b.Expiry })) > 0
 	d.ACLs = !slices.Equal(slices.Collect(from.acls.Each), slices.Collect(to.acls.Each))
 	d.Quotas = !slices.Equal(slices.Collect(from.quotas.Each), slices.Collect(to.quotas.Each))
 	d.normalize()

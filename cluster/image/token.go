@@ -24,12 +24,14 @@ func (r *TokenSet) apply(f *fold) {
 	t := r.DelegationToken
 	before, _ := treesOf(&f.img).tokens.Set(t.ID, &t)
 	f.img.sizes[PartTokens] += tokenSize(&t) - tokenSize(before)
+	f.delta.Tokens = true
 }
 
 func (r *TokenRemoved) apply(f *fold) {
 	before, there := treesOf(&f.img).tokens.Delete(r.ID)
 	invariant.Check(there, "record at metadata offset %d removes a delegation token that is not there", f.offset)
 	f.img.sizes[PartTokens] -= tokenSize(before)
+	f.delta.Tokens = true
 }
 
 func (h *hasher) token(t *protocol.DelegationToken) bool {

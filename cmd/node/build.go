@@ -351,6 +351,9 @@ func (n *Node) spawnCluster() (err error) {
 		n.system.Send(coordinators, group.ImageChanged(delta))
 		n.links.follow(n.images.Load(), delta)
 		n.notifyApplications(delta)
+		if len(delta.Users) > 0 || delta.Tokens {
+			n.disconnectRevoked()
+		}
 		n.overrides.notify()
 		n.followRestores()
 	})

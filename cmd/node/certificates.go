@@ -72,6 +72,14 @@ func (c certificates) serve(l config.Listener) (*tls.Config, kafka.Principal) {
 	return s.Server(), s.Principal
 }
 
+// revocation returns the check of a listener's open connections; nil without TLS.
+func (c certificates) revocation(l config.Listener) func(tls.ConnectionState) error {
+	if s := c.of(l.Name); s != nil {
+		return s.CheckRevoked
+	}
+	return nil
+}
+
 // demands reports whether nobody gets a TLS session without a certificate.
 func demands(session *tls.Config) bool {
 	return session != nil && session.ClientAuth == tls.RequireAndVerifyClientCert
@@ -116,7 +124,10 @@ func (c certificates) sources() (out []httpd.Certificate) {
 }
 
 // RenewCertificates reads all certificates again, and tells until when they are valid. What cannot be used stays as it was, and is in the error.
-func (n *Node) RenewCertificates() (renewed []string, err error) { return n.certificates.renew(true) }
+func (n *Node) RenewCertificates() (renewed []string, err error) {
+	defer n.disconnectRevoked()
+	return n.certificates.renew(true)
+}
 
 func (c certificates) renew(always bool) (renewed []string, err error) {
 	for _, s := range c {
@@ -132,7 +143,7 @@ func (c certificates) renew(always bool) (renewed []string, err error) {
 }
 
 // watch renews certificates when their files change, and warns of those that end soon, until ctx ends.
-func (c certificates) watch(ctx context.Context, log *slog.Logger) {
+func (c certificates) watch(ctx context.Context, log *slog.Logger, reloaded func()) {
 	if len(c) == 0 {
 		return
 	}
@@ -150,6 +161,9 @@ func (c certificates) watch(ctx context.Context, log *slog.Logger) {
 			return
 		}
 		renewed, err := c.renew(false)
+		if len(renewed) > 0 || err != nil { // a trust store also applies beside an unusable key store
+			reloaded()
+		}
 		if err != nil {
 			log.Error("cannot reload a certificate", slog.Any("error", err))
 		}

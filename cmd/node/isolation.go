@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
 // An isolated node cannot tell a network partition, in which its clients must leave, from the power loss of the other
@@ -112,11 +113,15 @@ func (n *Node) spawnMonitor() (actors.PID, error) {
 	return n.system.Spawn(cluster.NewMonitor(c))
 }
 
-func (n *Node) disconnectClients() {
+func (n *Node) disconnectClients() { n.eachListener((*kafka.Listener).DisconnectClients) }
+
+func (n *Node) disconnectRevoked() { n.eachListener((*kafka.Listener).DisconnectRevoked) }
+
+func (n *Node) eachListener(do func(*kafka.Listener)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, l := range n.kafka {
-		l.DisconnectClients()
+		do(l)
 	}
 }
 

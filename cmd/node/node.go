@@ -188,7 +188,7 @@ func (n *Node) serve(ctx context.Context, ready <-chan struct{}) error {
 	watching, unwatch := context.WithCancel(context.WithoutCancel(ctx))
 	n.unwatch = unwatch
 	n.health.Start(watching, n.healthSources())
-	go n.certificates.watch(watching, n.log)
+	go n.certificates.watch(watching, n.log, n.disconnectRevoked)
 	n.startWatchingFiles(watching)
 	go n.overrides.watch(watching, n.images.Broker, n.log)
 	return nil
@@ -302,6 +302,7 @@ func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds, nati
 			ReceiveBuffer: b.sockets.receive, ReceiveGrowth: b.sockets.receiveGrowth, Native: native,
 			Protected: authentication == nil && !demands(session) && n.settings.Protects(),
 			TLS:       session, Principal: principal, Authentication: authentication, TokenMaxBytes: n.settings.TokenMax(l.Name),
+			CheckRevoked: n.certificates.revocation(l),
 		})
 		if err != nil {
 			return nil, err

@@ -154,6 +154,9 @@ func (c *Cluster) start(i int, found node.Cluster) error {
 	return nil
 }
 
+// peerSecret keeps other processes out of the peer ports.
+var peerSecret = rand.Text()
+
 // configure is what the settings of a node are.
 func (c *Cluster) configure(i int) (out []protocol.ConfigEntry) {
 	n := len(c.nodes)
@@ -161,7 +164,7 @@ func (c *Cluster) configure(i int) (out []protocol.ConfigEntry) {
 		"node.id": fmt.Sprint(i + 1), "log.dirs": filepath.Join(c.dir, fmt.Sprint("node-", i+1)), "listeners": "PLAINTEXT://" + c.kafka(i), "http.listener": "",
 		"log.durability": "os", "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "4", "transaction.state.log.num.partitions": "4",
 		"group.streams.initial.rebalance.delay.ms": "0",
-		"peer.listeners": c.peer(i), "default.replication.factor": fmt.Sprint(min(n, 3)),
+		"peer.listeners": c.peer(i), "peer.secret": peerSecret, "default.replication.factor": fmt.Sprint(min(n, 3)),
 	}
 	if n > 1 {
 		all["peer.join"], all["peer.bootstrap.expect"] = strings.Join(c.Peers(), ","), fmt.Sprint(n)

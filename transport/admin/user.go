@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/scramusers"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -60,6 +62,11 @@ func (c *Client) CreateUser(ctx context.Context, name string, o UserOptions) (_ 
 	}
 	if len(has) > 0 && o.Mechanisms == nil { // by one that is left out the old password would still count
 		mechanisms = slices.Sorted(maps.Keys(has))
+	}
+	if !o.Replace {
+		if granted, _ := c.grantsOf(ctx, name); len(granted) > 0 { // only a warning depends on it
+			c.warn("warning: User:%s already has %s: see 'troupe acl list'", name, display.Count(len(granted), "ACL"))
+		}
 	}
 	var wanted []kadm.UpsertSCRAM
 	for _, m := range mechanisms {
@@ -131,7 +138,7 @@ func userError(r kadm.AlteredUserSCRAM) error {
 	return r.Err
 }
 
-// DeleteUsers deletes the credentials of a plan.
+// DeleteUsers deletes the credentials of a plan. For the users' ACLs, see PlanDeleteGrants.
 func (c *Client) DeleteUsers(ctx context.Context, doomed []kadm.DeleteSCRAM) (rows Changes, _ error) {
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
@@ -148,6 +155,54 @@ func (c *Client) DeleteUsers(ctx context.Context, doomed []kadm.DeleteSCRAM) (ro
 		rows = append(rows, Change{Name: d.User, Done: "deleted: " + d.Mechanism.String()})
 	}
 	return rows, bad.err()
+}
+
+// DeleteGrants deletes the ACLs of a plan, with a row for each.
+func (c *Client) DeleteGrants(ctx context.Context, grants []protocol.ACL) (rows Changes, _ error) {
+	if len(grants) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	var bad failed
+	results, err := c.DeleteEachACL(ctx, grants)
+	for i, failure := range results {
+		user := strings.TrimPrefix(grants[i].Principal, "User:")
+		if failure != nil {
+			rows = append(rows, bad.addOf("user", user, failure, ""))
+		} else {
+			rows = append(rows, Change{Name: user, Done: "deleted: " + grants[i].String()})
+		}
+	}
+	return rows, cmp.Or(err, bad.err())
+}
+
+// PlanDeleteGrants returns the ALLOW rules and role memberships of users, which the next user of the same name would
+// get.
+func (c *Client) PlanDeleteGrants(ctx context.Context, users ...string) ([]protocol.ACL, error) {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	granted, err := c.grantsOf(ctx, users...)
+	if err != nil || len(granted) == 0 {
+		return nil, err
+	}
+	if policy, err := policyOf(ctx, c); err != nil || policy.Open { // a resource's last ACL may keep all others out
+		c.warn("warning: the ACLs stay, since allow.everyone.if.no.acl.found may be true: see 'troupe acl list'")
+		return nil, nil
+	}
+	return granted, nil
+}
+
+// grantsOf returns the ALLOW rules and role memberships of users; none without an authorizer.
+func (c *Client) grantsOf(ctx context.Context, users ...string) ([]protocol.ACL, error) {
+	rules, err := c.ListACLs(ctx)
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return nil, nil
+	}
+	return slices.DeleteFunc(rules, func(r protocol.ACL) bool {
+		user, ok := strings.CutPrefix(r.Principal, "User:")
+		return !ok || r.Permission != protocol.ACLAllow || !slices.Contains(users, user)
+	}), err
 }
 
 // PlanDeleteUsers returns the credentials a delete is about; every user has one at least.

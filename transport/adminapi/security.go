@@ -59,6 +59,7 @@ func createUser(ctx context.Context, c *caller, in *struct{ Body newUser }) (adm
 
 type userDeletion struct {
 	Mechanisms []string `json:"mechanisms"`
+	ACLs       int      `json:"acls" doc:"ALLOW rules and role memberships that are deleted too"`
 }
 
 func deleteUser(ctx context.Context, c *caller, in *struct {
@@ -69,8 +70,16 @@ func deleteUser(ctx context.Context, c *caller, in *struct {
 	for _, credential := range plan {
 		out.Mechanisms = append(out.Mechanisms, credential.Mechanism.String())
 	}
+	if err != nil {
+		return out, err
+	}
+	grants, err := c.PlanDeleteGrants(ctx, in.Name)
+	out.ACLs = len(grants)
 	if err == nil && !in.DryRun {
 		_, err = c.DeleteUsers(ctx, plan)
+	}
+	if err == nil && !in.DryRun {
+		_, err = c.DeleteGrants(ctx, grants)
 	}
 	return out, err
 }

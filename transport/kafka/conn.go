@@ -53,6 +53,7 @@ type conn struct {
 	stop     chan struct{} // closed by end
 	once     sync.Once
 	draining atomic.Bool
+	secured  atomic.Bool  // the TLS handshake has succeeded
 	resting  atomic.Bool  // the sender has no goroutine; who takes that back gives it one
 	sending  atomic.Bool  // replies were taken from the session and may not be written yet
 	lastSent atomic.Int64 // UnixNano

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"crypto/tls"
 	"net"
 
 	"github.com/troupe-broker/troupe/transport/kafka/api"
@@ -18,5 +19,23 @@ func (l *Listener) DisconnectClients() {
 			_ = tcp.CloseWrite() // Close waits for a sendfile, which may wait for the disk
 		}
 		go c.end(errDisplaced)
+	})
+}
+
+// DisconnectRevoked closes the connections whose user, password, token or certificate is revoked, with their waiting
+// requests. It does not block.
+func (l *Listener) DisconnectRevoked() {
+	go l.each(func(c *conn) {
+		c.session.mu.Lock()
+		revoked := c.session.conn.Revoked()
+		c.session.mu.Unlock()
+		if revoked {
+			go c.end(api.ErrRevoked)
+		}
+		if check := l.config.CheckRevoked; check != nil && c.secured.Load() {
+			if err := check(c.nc.(*tls.Conn).ConnectionState()); err != nil {
+				go c.end(&api.EndError{End: api.EndedLogin, Reason: err.Error()})
+			}
+		}
 	})
 }

@@ -144,6 +144,7 @@ func (c *conn) handshake() error {
 	err := t.Handshake()
 	switch {
 	case err == nil:
+		c.secured.Store(true)
 		return c.identify(t.ConnectionState().PeerCertificates)
 	case errors.Is(err, os.ErrDeadlineExceeded) && !c.draining.Load():
 		return errHandshakeSlow

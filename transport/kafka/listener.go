@@ -51,6 +51,8 @@ type ListenerConfig struct {
 	ReceiveGrowth *wire.Memory
 	// Native takes the connections that switch to the native protocol: see peer.ServeSwitched. nil rejects them.
 	Native func(*peer.Switched)
+	// CheckRevoked is asked by DisconnectRevoked about each TLS session with a client certificate. It may be nil.
+	CheckRevoked func(tls.ConnectionState) error
 }
 
 // Principal names the client, as type:name, that showed a certificate which is believed. An error ends the connection.

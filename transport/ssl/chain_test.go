@@ -56,11 +56,3 @@ func TestCertificatesThatPeersRejectWarnAndReplaceNothing(t *testing.T) {
 		}
 	}
 }
-
-func TestARevocationListWarns(t *testing.T) {
-	s, err := Open(settings(map[string]string{"ssl.truststore.certificates": ssltest.Authority(t, "ca").Chain() +
-		"-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"}), false)
-	if err != nil || !strings.Contains(fmt.Sprint(s.Warnings()), "revocation") {
-		t.Error(s, err)
-	}
-}

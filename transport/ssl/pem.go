@@ -32,9 +32,6 @@ func (r *reader) blocks(name string, text []byte, kind string) (out []block, err
 	}
 	for _, part := range found {
 		b := block{kind: strings.TrimSpace(string(part[1])), headers: string(part[2])}
-		if strings.HasSuffix(b.kind, "CRL") {
-			r.warn(name, "ignoring a certificate revocation list", "deny the principals of revoked certificates with ACLs")
-		}
 		if !strings.HasSuffix(b.kind, kind) {
 			continue
 		}

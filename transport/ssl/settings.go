@@ -41,6 +41,7 @@ type reader struct {
 	warnings []string
 	// partial is set if a PEM text has an incomplete block.
 	partial bool
+	revoked revoked
 }
 
 func newReader(s Settings) *reader {

@@ -31,6 +31,7 @@ type read struct {
 	server   *tls.Config // of a listener
 	client   *tls.Config // of connections that are made
 	own      keys
+	revoked  revoked
 	expires  time.Time // of the first certificate to expire; zero: there is none
 	warnings []string
 }
@@ -189,7 +190,7 @@ func (s *Stores) read(own keys) (*read, error) {
 	if err := r.speak(c); err != nil {
 		return nil, err
 	}
-	out := &read{server: c, own: own, warnings: slices.Concat(own.warnings, r.warnings)}
+	out := &read{server: c, own: own, revoked: r.revoked, warnings: slices.Concat(own.warnings, r.warnings)}
 	for _, one := range own.all {
 		if end := firstExpiry(one, authorities).NotAfter; out.expires.IsZero() || end.Before(out.expires) {
 			out.expires = end
@@ -200,10 +201,12 @@ func (s *Stores) read(own keys) (*read, error) {
 	}
 	out.client = c.Clone()
 	out.client.RootCAs = authorities
-	if err := s.settings.VerifyServers(out.client); err != nil || !s.listens {
-		return out, err
+	if err = s.settings.VerifyServers(out.client); err == nil && s.listens {
+		err = s.settings.listen(out.server, authorities)
 	}
-	return out, s.settings.listen(out.server, authorities)
+	out.revoked.enforce(out.client)
+	out.revoked.enforce(out.server)
+	return out, err
 }
 
 // listen completes the configuration of a listener.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// truststore returns the trusted certificates; nil if none are configured.
+// truststore returns the trusted certificates; nil if none are configured. It sets r.revoked.
 func (r *reader) truststore() (*x509.CertPool, error) {
 	const text = "ssl.truststore.certificates"
 	at := store{r, "ssl.truststore."}
@@ -27,7 +27,9 @@ func (r *reader) truststore() (*x509.CertPool, error) {
 	switch {
 	case err != nil:
 	case kind == "PEM":
-		trusted, err = r.certificates(name, content)
+		if trusted, err = r.certificates(name, content); err == nil {
+			r.revoked, err = r.revocations(name, content)
+		}
 	case kind == "JKS":
 		trusted, err = at.jksTrusted(content)
 	default:

@@ -13,10 +13,10 @@ func (t *translation) revocation() {
 	if len(options) == 0 || !strings.EqualFold(options[len(options)-1][1], "true") {
 		return
 	}
-	const what = "-Dcom.sun.net.ssl.checkRevocation is not supported: neither CRLs nor OCSP are checked"
+	const what = "-Dcom.sun.net.ssl.checkRevocation is not supported: no CRL is fetched, and no OCSP is used"
 	for key := range t.values {
 		if strings.HasSuffix(key, "ssl.client.auth") && strings.HasPrefix(strings.ToLower(t.get(key)), "req") {
-			t.fail(what, "remove the option, and deny the principals of revoked certificates with ACLs")
+			t.fail(what, "remove the option, and append the CRLs to a PEM trust store")
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
@@ -86,7 +87,8 @@ func userCreate(a *shell.App) *cobra.Command {
 func userDelete(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete USER...", Aliases: []string{"rm"}, Short: "Delete users, or their credentials for one mechanism", Args: shell.ArgCount(1, -1, "the name of at least one user"),
-		Long:              "Delete users. Their open connections stay; new connections cannot authenticate.",
+		Long: "Delete users with their ALLOW rules, role memberships and delegation tokens, and close their\n" +
+			"connections. With --mechanism, the rules and memberships stay.",
 		ValidArgsFunction: a.CompleteUsers,
 	}
 	f := cmd.Flags()
@@ -110,6 +112,10 @@ func userDelete(a *shell.App) *cobra.Command {
 
 func deleteUsers(a *shell.App, ctx context.Context, c *admin.Client, users []string, mechanisms []kadm.ScramMechanism, yes, dry bool) (admin.Changes, error) {
 	doomed, err := c.PlanDeleteUsers(ctx, users, mechanisms)
+	var grants []protocol.ACL
+	if err == nil && len(mechanisms) == 0 {
+		grants, err = c.PlanDeleteGrants(ctx, users...)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -118,10 +124,22 @@ func deleteUsers(a *shell.App, ctx context.Context, c *admin.Client, users []str
 		for _, d := range doomed {
 			rows = append(rows, admin.Change{Name: d.User, Done: "deleted: " + d.Mechanism.String(), DryRun: true})
 		}
+		for _, r := range grants {
+			user := strings.TrimPrefix(r.Principal, "User:")
+			rows = append(rows, admin.Change{Name: user, Done: "deleted: " + r.String(), DryRun: true})
+		}
 		return rows, nil
 	}
-	if err := a.Confirm(yes, "delete "+display.Count(len(users), "user")+" ("+strings.Join(users, ", ")+")"); err != nil {
+	question := "delete " + display.Count(len(users), "user") + " (" + strings.Join(users, ", ") + ")"
+	if len(grants) > 0 {
+		question += " and " + display.Count(len(grants), "ACL")
+	}
+	if err := a.Confirm(yes, question); err != nil {
 		return nil, err
 	}
-	return c.DeleteUsers(ctx, doomed)
+	if rows, err = c.DeleteUsers(ctx, doomed); err != nil {
+		return rows, err
+	}
+	revoked, err := c.DeleteGrants(ctx, grants)
+	return append(rows, revoked...), err
 }

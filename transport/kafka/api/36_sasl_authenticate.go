@@ -112,6 +112,7 @@ func (c *Conn) converse(token []byte) (answer []byte, refusal string) {
 		return nil, "Cannot change principals during re-authentication"
 	}
 	a.groups = acl.NewGroups(sasl.GroupsOf(a.talk))
+	a.proof, a.provenAt = sasl.ProofOf(a.talk), img.MetadataOffset
 	login := audit.Login{User: user, Subject: sasl.SubjectOf(a.talk), Mechanism: a.by, Groups: a.groups}
 	mono, until := c.Clock.Mono(), a.talk.Until()
 	a.stage, a.talk, a.principal, a.mechanism, a.expires = known, nil, principal, a.by, 0

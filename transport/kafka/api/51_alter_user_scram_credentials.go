@@ -66,6 +66,7 @@ func handleAlterUserScramCredentials(c *Call) {
 		done(nil, denied.Code)
 		return
 	}
+	c.Conn.auth.spared = c.Conn.Clock.Mono() + alterWait
 	c.Conn.askController(cmd, alterWait, done)
 }
 

@@ -52,6 +52,9 @@ type authenticator struct {
 	principal string         // who the client is; stays while it authenticates again
 	groups    *acl.Groups    // of the principal, from its latest token
 	token     bool           // it said so with a delegation token
+	proof     sasl.Proof     // nil: nothing revokes the session
+	provenAt  int64          // offset of the last metadata that had it
+	spared    time.Duration  // until when on the monotonic clock it is not revoked: see Revoked
 	mechanism string         // by which it said so first
 	life      time.Duration  // of what is being shown; 0 is for ever
 	expires   time.Duration  // on the monotonic clock; 0 never
@@ -136,12 +139,36 @@ func (c *Conn) Admit(row *Row) error {
 			return nil
 		}
 	case known:
+		if c.Revoked() {
+			return ErrRevoked
+		}
 		if c.expired() && !(handshake && c.mayAgain()) {
 			return &EndError{EndedLogin, "the session expired (connections.max.reauth.ms) and the client did not re-authenticate"}
 		}
 		return nil
 	}
 	return &EndError{EndedLogin, row.Name + " received before authentication completed"}
+}
+
+// ErrRevoked ends a connection for which Revoked is true.
+var ErrRevoked = &EndError{EndedLogin, "the user or token was deleted, or the password was changed"}
+
+// Revoked reports whether the credential that the client authenticated with is gone. An administrator who changes
+// their own credentials still gets the response.
+func (c *Conn) Revoked() bool {
+	a := &c.auth
+	if a.proof == nil {
+		return false
+	}
+	img := c.Images.Load()
+	if img.MetadataOffset == a.provenAt || a.spared > 0 && c.Clock.Mono() < a.spared {
+		return false
+	}
+	if !a.proof(img) {
+		return true
+	}
+	a.provenAt = img.MetadataOffset
+	return false
 }
 
 func (c *Conn) expired() bool { return c.auth.expires > 0 && c.Clock.Mono() > c.auth.expires }

@@ -96,8 +96,18 @@ func (c *Conversation) Recheck(img *image.Image) {
 		c.token = c.tokens.holding(img, c.first.user)
 		c.known = c.known && c.token != nil
 	default:
-		now, ok := img.Scram(c.mechanism, c.first.user)
-		c.known = c.known && ok && hmac.Equal(now.StoredKey, c.credential.StoredKey)
+		c.known = c.known && credentialProof(c.credential)(img)
+	}
+}
+
+func (c *Conversation) proof() Proof {
+	if c.token == nil {
+		return credentialProof(c.credential)
+	}
+	id, expiry := c.token.ID, c.token.Expiry
+	return func(img *image.Image) bool {
+		now, ok := img.Token(id)
+		return ok && now.Expiry >= expiry
 	}
 }
 
@@ -172,6 +182,6 @@ func (c *Conversation) finish(text string) (string, error) {
 	if !proved || !c.known {
 		return "", ErrCredentials
 	}
-	c.step, c.credential, c.image = done, nil, nil
+	c.step, c.image = done, nil
 	return "v=" + base64.StdEncoding.EncodeToString(signature), nil
 }

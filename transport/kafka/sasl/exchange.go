@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"crypto/hmac"
 	"time"
 
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -22,6 +23,25 @@ type Exchange interface {
 // Mechanism begins exchanges. Credentials are those of the image, until Conversation.Recheck. The nonce is ours: printable, without commas, never used
 // before and not to be guessed. It may be called on any thread.
 type Mechanism func(img *image.Image, nonce string) Exchange
+
+// Proof reports whether an image still has the credential or the token that a client authenticated with.
+type Proof func(*image.Image) bool
+
+// ProofOf returns that of a finished exchange; nil if the cluster's metadata cannot revoke it.
+func ProofOf(x Exchange) Proof {
+	if with, ok := x.(interface{ proof() Proof }); ok {
+		return with.proof()
+	}
+	return nil
+}
+
+// credentialProof holds until the user is deleted or gets another password.
+func credentialProof(c *image.ScramCredential) Proof {
+	return func(img *image.Image) bool {
+		now, ok := img.Scram(c.Mechanism, c.User)
+		return ok && hmac.Equal(now.StoredKey, c.StoredKey)
+	}
+}
 
 // GroupsOf returns the groups that a finished exchange has established for its user, if its mechanism has any.
 func GroupsOf(x Exchange) []string {

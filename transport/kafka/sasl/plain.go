@@ -34,6 +34,15 @@ type plain struct {
 	turns sync.Locker
 	user  string
 	done  bool
+	// stored is the credential that the password was checked against, if that is one of the metadata.
+	stored *image.ScramCredential
+}
+
+func (p *plain) proof() Proof {
+	if p.stored == nil {
+		return nil
+	}
+	return credentialProof(p.stored)
 }
 
 func (p *plain) Done() bool       { return p.done }
@@ -65,6 +74,7 @@ func (p *plain) knows(img *image.Image, password string) bool {
 	for _, m := range []protocol.ScramMechanism{protocol.ScramSHA256, protocol.ScramSHA512} {
 		if !ok {
 			c, ok = img.Scram(m, p.user)
+			p.stored = c
 		}
 	}
 	if !ok {

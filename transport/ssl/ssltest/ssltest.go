@@ -2,9 +2,12 @@
 package ssltest
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/pem"
+	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -57,6 +60,20 @@ func sign(t testing.TB, by *Certificate, name string, change ...func(*x509.Certi
 		t.Fatal(err)
 	}
 	return &Certificate{out}
+}
+
+// Revoke returns a revocation list in PEM.
+func (by *Certificate) Revoke(t testing.TB, c *Certificate) string {
+	t.Helper()
+	issuer := *by.Leaf
+	issuer.KeyUsage |= x509.KeyUsageCRLSign
+	entries := []x509.RevocationListEntry{{SerialNumber: c.Leaf.SerialNumber, RevocationTime: time.Now()}}
+	list := &x509.RevocationList{Number: big.NewInt(1), RevokedCertificateEntries: entries}
+	der, err := x509.CreateRevocationList(rand.Reader, list, &issuer, by.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der}))
 }
 
 // Expired changes a certificate to one whose time is over.

@@ -133,7 +133,10 @@ function DeleteUser({ user }: { user: string }) {
       run={(dry_run) => api("DELETE", withQuery(path`/users/${segment(user)}`, { dry_run }))}
       plan={(plan) => (
         <>
-          <p>Deletes the credentials for {plan.mechanisms?.join(" and ")}. The user's ACLs and quotas stay.</p>
+          <p>
+            Deletes the credentials for {plan.mechanisms?.join(" and ")}, the user's delegation tokens and {plan.acls}{" "}
+            of its ACLs, and closes its connections. DENY rules and quotas stay.
+          </p>
           {self && <Notice tone="warn">This is your own user. You will not be able to sign in again.</Notice>}
         </>
       )}

@@ -1,0 +1,76 @@
+package controller
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/image"
+)
+
+func hasCredential(img *image.Image, user string) bool {
+	_, sha256 := img.Scram(protocol.ScramSHA256, user)
+	_, sha512 := img.Scram(protocol.ScramSHA512, user)
+	return sha256 || sha512
+}
+
+// withDeletedUsers appends to changes of credentials what follows for the users that they delete or create. A deleted
+// user's delegation tokens go, since they would still authenticate it. Its ACLs stay, because Kafka's tools replace a
+// credential by deleting it first, but they are noted for the health check.
+func withDeletedUsers(img *image.Image, records []image.Record) []image.Record {
+	next, delta := img.Apply(img.MetadataOffset+1, records)
+	deleted := map[string]bool{} // by principal
+	for _, user := range delta.Users {
+		if hasCredential(next, user) {
+			records = append(records, removeNote(img, image.DeletedUsersResource, user)...)
+		} else {
+			deleted["User:"+user] = true
+		}
+	}
+	if len(deleted) == 0 {
+		return records
+	}
+	next.EachToken(func(t *protocol.DelegationToken) bool {
+		if deleted[t.Owner] || deleted[t.Requester] {
+			records = append(records, &image.TokenRemoved{ID: t.ID})
+		}
+		return true
+	})
+	granted := grants(next)
+	var notes []protocol.ConfigEntry
+	noted := next.Notes(image.DeletedUsersResource)
+	for _, user := range delta.Users {
+		if deleted["User:"+user] && granted["User:"+user] > 0 {
+			notes = append(notes, protocol.ConfigEntry{Key: user})
+		}
+	}
+	outdated := slices.DeleteFunc(slices.Clone(noted), func(e protocol.ConfigEntry) bool {
+		return granted["User:"+e.Key] > 0 || slices.Contains(delta.Users, e.Key)
+	})
+	return append(records, replaceConfig(image.DeletedUsersResource, outdated, notes)...)
+}
+
+// grants counts the ALLOW rules and role memberships of each principal.
+func grants(img *image.Image) map[string]int {
+	counts := map[string]int{}
+	for rule := range img.ACLs().Each {
+		if rule.Permission == protocol.ACLAllow {
+			counts[rule.Principal]++
+		}
+	}
+	return counts
+}
+
+// DeletedUsersWithACLs returns the deleted SCRAM users whose permissions the next user of the same name would get.
+func DeletedUsersWithACLs(img *image.Image) (users []string) {
+	noted := img.Notes(image.DeletedUsersResource)
+	if len(noted) == 0 {
+		return nil
+	}
+	granted := grants(img)
+	for _, e := range noted {
+		if granted["User:"+e.Key] > 0 && !hasCredential(img, e.Key) {
+			users = append(users, e.Key)
+		}
+	}
+	return users
+}
