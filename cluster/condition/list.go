@@ -106,14 +106,14 @@ var (
 	BelowMinISR = define(Condition{
 		Name: "below-min-isr", Check: "writes", Severity: Fail, Subject: Topic,
 		Means:  "Partitions reject acks=all, because the ISR is below min.insync.replicas",
-		Next:   "start the nodes of their replicas",
+		Next:   "start the nodes of their replicas, or free space on their disks",
 		Alerts: []string{"TroupeWritesRefused"},
 	})
 	WritesFail = define(Condition{
 		Name: "writes-fail", Check: "writes", Severity: Fail, Subject: Topic,
 		Means: "A leader cannot write to its disk",
-		Next: "check free space, inodes (df -i), quotas and the open file limit on the leader; the finding ends" +
-			" with the next successful write, or after 30 s without writes",
+		Next: "free space with 'troupe topic trim', or check inodes (df -i), quotas and the open file limit on the " +
+			"leader; the finding ends with the next successful write, or after 30 s without writes",
 		Alerts: []string{"TroupeWritesFail"}, Delay: time.Minute,
 	})
 	WritesStalled = define(Condition{
@@ -175,8 +175,14 @@ var (
 	RedundancyLow = define(Condition{
 		Name: "redundancy-low", Check: "redundancy", Severity: Advice, Subject: Cluster,
 		Means:  "There are fewer replicas, voters or nodes than a failover or the settings need",
-		Next:   "add nodes, or: troupe topic reassign TOPIC --replication N",
+		Next:   "add nodes, or: troupe topic reassign --replication 3",
 		Alerts: []string{"TroupeRedundancyLow"}, Delay: time.Hour,
+	})
+	StopUnsafe = define(Condition{
+		Name: "stop-unsafe", Check: "restart", Severity: Advice, Subject: Node,
+		Means:  "Stopping a node would stop writes to some partitions, or leave the metadata quorum without a majority",
+		Next:   "'troupe cluster maintenance NODE --dry-run' lists the partitions",
+		Alerts: []string{"TroupeRedundancyLow", "TroupeUnderReplicated"},
 	})
 	RackShared = define(Condition{
 		Name: "rack-shared", Check: "racks", Severity: Advice, Subject: Topic,

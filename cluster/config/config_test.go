@@ -57,7 +57,7 @@ func TestTablesAgreeWithThemselves(t *testing.T) {
 // Tools read these; reference: Kafka's defaults.
 func TestDefaultsToolsRelyOn(t *testing.T) {
 	for name, want := range map[string]string{
-		"num.partitions": "1", "default.replication.factor": "1", "min.insync.replicas": "1", "auto.create.topics.enable": "true", "log.retention.hours": "168",
+		"num.partitions": "1", "auto.create.topics.enable": "true", "log.retention.hours": "168",
 		"log.segment.bytes": "1073741824", "delete.topic.enable": "true", "message.max.bytes": "1048588", "log.message.timestamp.after.max.ms": "3600000",
 		"num.recovery.threads.per.data.dir": "2", "group.initial.rebalance.delay.ms": "3000", "offsets.topic.num.partitions": "50", "transaction.max.timeout.ms": "900000",
 		"socket.request.max.bytes": "104857600", "fetch.max.bytes": "57671680", "listeners": "PLAINTEXT://:9092", "group.consumer.session.timeout.ms": "45000",
@@ -165,7 +165,7 @@ func TestResolveDefaults(t *testing.T) {
 	}
 	want := protocol.LogConfig{
 		Delete: true, RetentionTime: 168 * time.Hour, RetentionBytes: -1, SegmentBytes: 1 << 30, SegmentTime: 168 * time.Hour, IndexIntervalBytes: 4096, MaxMessageBytes: 1048588, MaxDecompressedBytes: 2147483639,
-		MinInsyncReplicas: 1, CompressionType: "producer", TimestampBeforeMax: math.MaxInt64, TimestampAfterMax: time.Hour, DeleteRetention: 24 * time.Hour,
+		MinInsyncReplicas: 2, CompressionType: "producer", TimestampBeforeMax: math.MaxInt64, TimestampAfterMax: time.Hour, DeleteRetention: 24 * time.Hour,
 		MaxCompactionLag: math.MaxInt64, MinCleanableRatio: 0.5, FileDeleteDelay: time.Minute, FlushMessages: math.MaxInt64, FlushTime: math.MaxInt64,
 	}
 	if got != want {

@@ -168,3 +168,16 @@ func rescale(text string, factor int64) string {
 	}
 	return strconv.FormatInt(multiply(n, factor), 10)
 }
+
+// CapDefaults lowers the defaults of the replication factor and the minimum ISR size to a number of nodes or replicas,
+// which is what applies. Tools would otherwise report every partition of a single broker as below its minimum.
+func CapDefaults(entries []Entry, replicas int) []Entry {
+	for i := range entries {
+		e := &entries[i]
+		if e.Source == DefaultSource && (e.Name == "min.insync.replicas" || e.Name == "default.replication.factor") {
+			value, _ := strconv.Atoi(e.Value) // from the table
+			e.Value = strconv.Itoa(min(value, max(1, replicas)))
+		}
+	}
+	return entries
+}

@@ -167,7 +167,8 @@ func TestNewTopicsAreTieredByDefault(t *testing.T) {
 	c.expect(c.create("declined", tierOff), "")
 	c.expect(c.create("invalid", "local.retention.ms=-1"), "must not be -1")
 	for topic := range c.img.EachTopic {
-		c.expect(c.alter(topic.Name, "segment.ms=1 "+deletesRemote, true), "")
+		kept := map[string]string{protocol.OffsetsTopic: "cleanup.policy=compact "}[topic.Name]
+		c.expect(c.alter(topic.Name, kept+"segment.ms=1 "+deletesRemote, true), "")
 		if config.IsTiered(c.topic(topic.Name).Config) != (topic.Name == "plain") {
 			t.Errorf("%s has %v", topic.Name, c.topic(topic.Name).Config)
 		}

@@ -45,8 +45,9 @@ func TestLoadActorsAndMaintenance(t *testing.T) {
 	stopTraffic()
 
 	says("cluster maintenance 9", shell.ExitNotFound, "no node 9")
-	says("cluster maintenance 1 --dry-run", 0, "would be in maintenance")
-	says("cluster maintenance 2", 0, "1 partition: single:")
+	says("cluster maintenance 1 --dry-run --force", 0, "would be in maintenance")
+	says("cluster maintenance 2", shell.ExitUnhealthy, "not safe to stop node 2")
+	says("cluster maintenance 2 --force", 0, "1 partition: single:")
 	await("the handover", func(n admin.Nodes) bool { return !n[0].Maintenance && n[1].Maintenance && n[1].Leads == 1 })
 	says("cluster health --wait 1m", 0, "node 2 is in maintenance")
 	awaitISR := func(what string, want bool) {
@@ -56,9 +57,9 @@ func TestLoadActorsAndMaintenance(t *testing.T) {
 			return testkit.Expect(strings.Contains(out, "all replicas are in sync") == want, "%s:\n%s", what, out)
 		})
 	}
-	says("cluster maintenance 2 --leave-isr", 0, "in maintenance, outside the ISRs")
+	says("cluster maintenance 2 --leave-isr --force", 0, "in maintenance, outside the ISRs")
 	awaitISR("with --leave-isr", false)
-	says("cluster maintenance 2", 0, "in maintenance")
+	says("cluster maintenance 2 --force", 0, "in maintenance")
 	awaitISR("without --leave-isr", true)
 	says("cluster maintenance 2 --end --leave-isr", shell.ExitUsage, "leave-isr")
 	says("cluster maintenance 2 --end", 0, "in service")

@@ -39,7 +39,7 @@ func threeNodes(t *testing.T, more ...func() []string) (addrs []string, stops []
 func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
 	t.Parallel()
 	addrs, stops := threeNodes(t)
-	if _, errs, code := execute(t, addrs[0], "topic create t -p 6"); code != 0 {
+	if _, errs, code := execute(t, addrs[0], "topic create t -p 6 --replication 1"); code != 0 {
 		t.Fatal(errs)
 	}
 	var first admin.ClusterInfo

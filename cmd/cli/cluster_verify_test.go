@@ -46,7 +46,7 @@ func TestCommandsFollowTheLossOfANode(t *testing.T) {
 	expect("cluster remove-node 3 --yes", 0)
 	expect("cluster verify t", shell.ExitUnhealthy, "t 0 3 from 0 unreadable", "1 fault")
 	expect("cluster health", shell.ExitUnhealthy, "node 3 is still assigned 2 partitions", "no replica is left of 1",
-		"--unclean --dry-run", "unhealthy: 2 findings")
+		"--unclean --dry-run", "unhealthy: 3 findings")
 	expect("topic elect --unclean --dry-run", 0, "no replica is available")
 	expect("cluster decommission 3", shell.ExitFailed, "no other node is free")
 	expect("cluster rebalance --dry-run", 0, "pair 0 3,1", "cannot move")

@@ -22,6 +22,7 @@ type Maintenance struct {
 	Enabled bool          `json:"maintenance" doc:"the requested state"`
 	Leaders int           `json:"leaders_to_move" doc:"partitions whose leadership can move and has not yet"`
 	Sole    []SoleReplica `json:"no_other_in_sync_replica" doc:"replicas on other nodes in maintenance do not count"`
+	Risk    StopRisk      `json:"if_stopped" doc:"what would fail while the node is down"`
 	DryRun  bool          `json:"dry_run,omitempty"`
 	// LeaveISR is set by PlanMaintenanceOutsideISR.
 	LeaveISR bool `json:"leave_isr,omitempty" doc:"the node also leaves every ISR that can do without it"`
@@ -29,6 +30,8 @@ type Maintenance struct {
 	current   bool    // the node is in maintenance
 	leavesISR bool    // and has left the ISRs for it
 	absent    []int32 // the other nodes that are fenced or in maintenance
+	layout    Layout
+	running   bool    // the node is not fenced
 	brokers   []int32 // unfenced; the node itself, which may be going down, is last
 }
 
@@ -64,11 +67,33 @@ func (c *Client) planMaintenance(ctx context.Context, node int32, enable, leaveI
 	if hidden, err := hiddenTopics(ctx, c); enable && err == nil && hidden > 0 {
 		c.warn("%s not checked: the principal lacks DESCRIBE", display.Are(hidden, "topic"))
 	}
-	if enable && len(m.absent) > 0 {
-		c.warn("other nodes are down or in maintenance (%s): with node %d down too, writes can fail for lack of "+
-			"in-sync replicas or of a metadata quorum", display.List(m.absent), node)
+	if enable && m.running {
+		m.Risk, err = c.stopRisk(ctx, m)
 	}
-	return m, nil
+	return m, c.Explain(err)
+}
+
+func (c *Client) stopRisk(ctx context.Context, m Maintenance) (StopRisk, error) {
+	least, err := c.MinISRs(ctx, m.layout.names()...)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		c.warn("min.insync.replicas of some topics not checked: the principal lacks DESCRIBE_CONFIGS")
+	} else if err != nil {
+		return StopRisk{}, err
+	}
+	quorum, err := c.DescribeQuorum(ctx)
+	a := Availability{Layout: m.layout, MinISR: least, Voters: quorum.VoterIDs(), Absent: m.absent}
+	return a.Without(m.Node), err
+}
+
+// Unsafe returns the error for a plan whose node cannot stop without stopping writes, or nil.
+func (m Maintenance) Unsafe() error {
+	if m.Risk.Safe() {
+		return nil
+	}
+	return &problem.Error{
+		What: fmt.Sprintf("it is not safe to stop node %d", m.Node), Why: m.Risk.String(),
+		Next: m.Risk.Remedy() + "; --force accepts the outage", Kind: problem.Unhealthy,
+	}
 }
 
 // ApplyMaintenance applies a plan. At the start of maintenance it waits until the node leads only partitions that no
@@ -83,7 +108,7 @@ func (c *Client) ApplyMaintenance(ctx context.Context, m Maintenance) (Maintenan
 		if err != nil {
 			return m, c.Explain(err)
 		}
-		now.LeaveISR = m.LeaveISR
+		now.LeaveISR, now.Risk = m.LeaveISR, m.Risk
 		if m = now; m.current == m.Enabled && m.Leaders == 0 {
 			return m, nil
 		}
@@ -125,13 +150,15 @@ func (c *Client) readMaintenance(ctx context.Context, node int32, enable bool) (
 		}
 	}
 	successors := WithoutNodes(m.brokers, slices.Concat(load.Maintenance, load.Demoted))
-	if !self[0].IsFenced {
+	m.running = !self[0].IsFenced
+	if m.running {
 		m.brokers = append(m.brokers, node)
 	}
 	if !enable {
 		return m, nil
 	}
 	l, err := c.ReadLayout(ctx, nil, kmsg.NewPtrListPartitionReassignmentsResponse())
+	m.layout = l
 	for at, p := range l.Parts {
 		covered := slices.ContainsFunc(p.ISR, func(id int32) bool { return slices.Contains(successors, id) })
 		if !covered && slices.Contains(p.Replicas, node) {

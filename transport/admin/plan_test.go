@@ -87,7 +87,7 @@ func TestAnIncompleteRequestIsRefused(t *testing.T) {
 	like := admin.LikeGroup("g")
 	for want, err := range map[string]error{
 		"deleting offsets needs": errorOf(c.PlanDeleteOffsets(ctx, "g", nil)),
-		"reassignment needs":     errorOf(c.PlanReassign(ctx, nil, admin.ReassignOptions{Replication: 1})),
+		"reassignment needs":     errorOf(c.PlanReassign(ctx, nil, admin.ReassignOptions{Nodes: []int32{1}})),
 		"transactions needs":     errorOf(c.PlanAbort(ctx, nil, admin.AbortOptions{Producer: -1, Start: -1})),
 		"cannot copy":            errorOf(c.PlanShareSeek(ctx, "queue", orders, &like)),
 		"password":               errorOf(c.CreateUser(ctx, "alice", admin.UserOptions{})),

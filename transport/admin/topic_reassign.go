@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,7 +25,7 @@ type ReassignOptions struct {
 
 // PlanReassign returns the moves that f asks for; for the zero value, those in progress.
 func (c *Client) PlanReassign(ctx context.Context, topics []string, f ReassignOptions) (Moves, error) {
-	if len(topics) == 0 && len(f.Replicas)+len(f.Nodes)+f.Replication > 0 {
+	if len(topics) == 0 && len(f.Replicas)+len(f.Nodes) > 0 {
 		return nil, problem.Usage("select a topic", "a reassignment needs at least one topic")
 	}
 	ctx, cancel := c.WithTimeout(ctx)
@@ -31,6 +33,9 @@ func (c *Client) PlanReassign(ctx context.Context, topics []string, f ReassignOp
 	l, err := readLayout(ctx, c, topics)
 	if err != nil {
 		return nil, err
+	}
+	if len(topics) == 0 && f.Replication > 0 {
+		l = l.withFewerReplicas(f.Replication)
 	}
 	if err := l.checkPartitions(topics, f.Partitions); err != nil {
 		return nil, err
@@ -80,6 +85,20 @@ func (c *Client) PlanReassign(ctx context.Context, topics []string, f ReassignOp
 		}
 	}
 	return planned, nil
+}
+
+// withFewerReplicas returns the layout of the topics that a replication factor only adds replicas to.
+func (l Layout) withFewerReplicas(factor int) Layout {
+	fewer := Layout{topics: maps.Clone(l.topics), Parts: maps.Clone(l.Parts)}
+	most, least := map[string]int{}, map[string]int{}
+	for at, p := range l.Parts {
+		most[at.Topic] = max(most[at.Topic], len(p.Target))
+		least[at.Topic] = min(cmp.Or(least[at.Topic], factor), len(p.Target))
+	}
+	enough := func(topic string) bool { return least[topic] >= factor || most[topic] > factor }
+	maps.DeleteFunc(fewer.topics, func(topic string, _ protocol.TopicID) bool { return enough(topic) })
+	maps.DeleteFunc(fewer.Parts, func(at TopicPartition, _ Placement) bool { return enough(at.Topic) })
+	return fewer
 }
 
 func (l Layout) checkPartitions(topics []string, partitions []int32) error {

@@ -68,6 +68,11 @@ func TestThePrintedCommandJoinsAllBrokers(t *testing.T) {
 			if err != nil || b.Peer.Expect != expect || !strings.Contains(from.startCommand(set), "'"+path+"'") {
 				t.Errorf("%s\n%s: %v", text, from.startCommand(set), err)
 			}
+			for _, key := range []string{"default.replication.factor", "min.insync.replicas"} {
+				if err == nil && n > 1 && b.Int(key) != 1 {
+					t.Errorf("%s is %d, but was 1 in Kafka", key, b.Int(key))
+				}
+			}
 		}
 	}
 }

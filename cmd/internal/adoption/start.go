@@ -68,6 +68,11 @@ func (h *oldHome) startSettings(node *adopt.Adoption, brokers []adopt.Broker) (s
 	if len(brokers) == 1 {
 		return set
 	}
+	for _, key := range []string{"default.replication.factor", "min.insync.replicas"} { // troupe's defaults are higher
+		if h.file != "" && h.setting(key) == "" {
+			set = append(set, key+"=1")
+		}
+	}
 	at := slices.IndexFunc(brokers, func(b adopt.Broker) bool { return b.ID == node.Node })
 	return append(set, h.listenerSettings(brokers[at], brokers[:at])...)
 }

@@ -18,7 +18,8 @@ func clusterMaintenance(a *shell.App) *cobra.Command {
 		Args: shell.ArgCount(1, 1, oneNode),
 		Long: "Put a node into maintenance (broker.maintenance) until --end. It gives up leadership, and its\n" +
 			"replicas are not rebuilt elsewhere while it is down. The node may be down already. The command waits\n" +
-			"until leadership has moved, and lists the partitions that have no other in-sync replica.\n\n" +
+			"until leadership has moved. It refuses, with exit code 4, if stopping the node would stop writes or\n" +
+			"the metadata quorum; --dry-run asks only that.\n\n" +
 			"With --leave-isr the node also leaves every ISR that keeps two replicas and min.insync.replicas, so\n" +
 			"that producers do not wait for it. It keeps fetching, and rejoins where it is needed.\n\n" +
 			"No data moves. To empty a node, use 'troupe cluster drain'.",
@@ -28,6 +29,7 @@ func clusterMaintenance(a *shell.App) *cobra.Command {
 	end := cmd.Flags().Bool("end", false, "end the node's maintenance")
 	leave := cmd.Flags().Bool("leave-isr", false, "also take the node out of the ISRs that can do without it")
 	dry := cmd.Flags().Bool("dry-run", false, "only show what would change")
+	force := cmd.Flags().Bool("force", false, "continue although stopping the node would stop writes")
 	run := func(ctx context.Context, args []string) (m admin.Maintenance, _ error) {
 		if *end && *leave {
 			return m, problem.Usage("--end alone lets the node rejoin the ISRs", "--end excludes --leave-isr")
@@ -45,6 +47,9 @@ func clusterMaintenance(a *shell.App) *cobra.Command {
 			m, err = c.PlanMaintenanceOutsideISR(ctx, id)
 		} else {
 			m, err = c.PlanMaintenance(ctx, id, !*end)
+		}
+		if err == nil && !*force {
+			err = m.Unsafe()
 		}
 		if err != nil || *dry {
 			return m, err

@@ -60,8 +60,7 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 		if d.nodes == 1 {
 			own = append(own, "log.dirs="+d.data)
 		} else {
-			own = append(own, "log.dirs="+d.dirOf(i+1), "node.id="+strconv.Itoa(i+1), "peer.listeners="+join[i], "peer.join="+strings.Join(join, ","), "peer.bootstrap.expect="+strconv.Itoa(d.nodes),
-				"default.replication.factor="+strconv.Itoa(min(d.nodes, 3)), "min.insync.replicas="+strconv.Itoa(min(d.nodes-1, 2)))
+			own = append(own, "log.dirs="+d.dirOf(i+1), "node.id="+strconv.Itoa(i+1), "peer.listeners="+join[i], "peer.join="+strings.Join(join, ","), "peer.bootstrap.expect="+strconv.Itoa(d.nodes))
 		}
 		own = append(own, stores...)
 		flags, anyConsolePort := d.withConsole(i, own)

@@ -16,7 +16,7 @@ const reassignHelp = `Reassign replicas while clients keep running, like kafka-r
 
   --replicas 3,1,2   exactly these nodes, the preferred leader first
   --nodes 1,2,3      spread over only these nodes, with few moves
-  --replication 3    change the replication factor
+  --replication 3    change the replication factor; without topics, raise it in all that have a lower one
   --file plan.json   as in Kafka's reassignment JSON; --file is optional before an existing *.json
   --cancel           cancel reassignments in progress
   --pin, --unpin     keep automatic balancing away from the partitions, or allow it again
@@ -53,7 +53,8 @@ func topicReassign(a *shell.App) *cobra.Command {
 		} else if *file != "" {
 			return reassignFile(ctx, a, *file, how.MoveLimits, flags.Cancel, how.Dry)
 		}
-		if (changes || (*pin || *unpin) && !how.Dry) && len(topics) == 0 {
+		placed := len(flags.Replicas)+len(flags.Nodes) > 0 || changes && len(flags.Partitions) > 0
+		if (placed || (*pin || *unpin) && !how.Dry) && len(topics) == 0 {
 			return nil, problem.Usage("troupe topic reassign TOPIC ...", "topic reassign needs at least one topic")
 		}
 		c, err := a.Connect(ctx)

@@ -21,7 +21,10 @@ func metadata(level int, store, verify func(*deployment)) fixture {
 
 var configs = metadata(1, func(d *deployment) {
 	d.createTopic("configured -p 1 -c retention.ms=123456789")
-	run(d.t, d.cli("config alter cluster --set log.retention.bytes=987654321"))
+	change := []kadm.AlterConfig{{Name: "log.retention.bytes", Value: new("987654321")}}
+	if _, err := d.admin.AlterBrokerConfigs(d.ctx, change); err != nil {
+		d.t.Fatal(err)
+	}
 }, func(d *deployment) {
 	want := []string{
 		"retention.bytes=987654321 DYNAMIC_DEFAULT_BROKER_CONFIG", "retention.ms=123456789 DYNAMIC_TOPIC_CONFIG",

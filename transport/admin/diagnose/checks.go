@@ -117,7 +117,7 @@ func checkPartitions(ctx context.Context, s *survey, h *Report) {
 	h.offlineReplicas(ctx, s.client, s.cluster.Nodes, s.gone, l)
 	h.partitions(ctx, s.avoidingDenials(), l)
 	h.placement(ctx, s.client, s.cluster, s.down(), l)
-	h.configuredRedundancy(ctx, s.avoidingDenials(), len(s.cluster.Nodes), l)
+	h.configuredRedundancy(ctx, s.avoidingDenials(), s.cluster, l)
 }
 
 // adviceMax bounds the advice of one condition, of which there can be one for each group or topic.

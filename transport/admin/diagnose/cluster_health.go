@@ -170,7 +170,7 @@ func refusing(ctx context.Context, c *admin.Client, l admin.Layout, behind []adm
 			topics = append(topics, at.Topic)
 		}
 	}
-	least, err := minISRs(ctx, c, topics...)
+	least, err := c.MinISRs(ctx, topics...)
 	accepts := func(at admin.TopicPartition) bool { return len(l.Parts[at].ISR) >= least[at.Topic] }
 	return slices.DeleteFunc(slices.Clone(behind), accepts), err
 }

@@ -59,7 +59,7 @@ func (h *Report) redundancy(s admin.Cluster, l admin.Layout) {
 	}
 	if len(single) > 0 {
 		h.lowRedundancy("replication factor 1 in "+topicNames(single),
-			fmt.Sprintf("troupe topic reassign TOPIC --replication %d", min(3, len(s.Nodes))), single...)
+			fmt.Sprintf("troupe topic reassign --replication %d", min(3, len(s.Nodes))), single...)
 	}
 	if voters := s.Quorum.VoterIDs(); len(voters) == 1 {
 		h.lowRedundancy(fmt.Sprintf("node %d is the only voter: there is no failover without it", voters[0]),
@@ -72,7 +72,8 @@ func (h *Report) lowRedundancy(detail, next string, topics ...string) {
 }
 
 // configuredRedundancy warns if there are fewer nodes or replicas than the settings ask for.
-func (h *Report) configuredRedundancy(ctx context.Context, c *admin.Client, nodes int, l admin.Layout) {
+func (h *Report) configuredRedundancy(ctx context.Context, c *admin.Client, s admin.Cluster, l admin.Layout) {
+	nodes := len(s.Nodes)
 	factor, err := c.DefaultReplicationFactor(ctx)
 	if factor > nodes {
 		h.lowRedundancy(fmt.Sprintf("default.replication.factor is %d, but the cluster has %s",
@@ -86,7 +87,7 @@ func (h *Report) configuredRedundancy(ctx context.Context, c *admin.Client, node
 	}
 	var least map[string]int
 	if err == nil && len(topics) > 0 {
-		least, err = minISRs(ctx, c, topics...)
+		least, err = c.MinISRs(ctx, topics...)
 	}
 	for at, p := range l.Parts {
 		if len(p.Target) < least[at.Topic] {
@@ -100,7 +101,29 @@ func (h *Report) configuredRedundancy(ctx context.Context, c *admin.Client, node
 	}
 	if err != nil {
 		h.skip("redundancy", "settings not checked: "+problem.Explain(err).Error(), "")
+	} else if nodes > 1 {
+		h.restarts(s.Nodes, admin.Availability{Layout: l, MinISR: least, Voters: s.Quorum.VoterIDs()})
 	}
+}
+
+// restarts says which nodes cannot be stopped now without stopping writes.
+func (h *Report) restarts(nodes admin.Nodes, a admin.Availability) {
+	for _, n := range nodes {
+		if n.Maintenance || n.State != admin.NodeReady {
+			a.Absent = append(a.Absent, n.ID)
+		}
+	}
+	var unsafe []condition.Found
+	for _, n := range nodes {
+		if risk := a.Without(n.ID); n.State == admin.NodeReady && !risk.Safe() {
+			f := condition.StopUnsafe.OnNode(n.ID, fmt.Sprintf("do not stop node %d: %v", n.ID, risk))
+			unsafe = append(unsafe, f.WithNext(risk.Remedy()))
+		}
+	}
+	if len(unsafe) == 0 {
+		h.pass(condition.StopUnsafe.Check, "any one node can stop without stopping writes")
+	}
+	h.reportAbridged(unsafe)
 }
 
 // topicNames counts the distinct topics and names the first few.

@@ -1,23 +1,18 @@
 package diagnose
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/condition"
 	"github.com/troupe-broker/troupe/transport/admin"
-	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -60,42 +55,6 @@ func (h *Report) distrustMetadata() {
 			f.Condition, f.Subject = condition.CheckIncomplete.Name, string(condition.Cluster)
 		}
 	}
-}
-
-// minISRs returns min.insync.replicas by topic. With an error, it lacks some of the topics.
-func minISRs(ctx context.Context, c *admin.Client, topics ...string) (map[string]int, error) {
-	permitted := c.Permitted(ctx, protocol.ACLDescribeConfigs, protocol.ACLTopic, topics...)
-	if len(permitted) == 0 && len(topics) > 0 {
-		return nil, kerr.TopicAuthorizationFailed
-	}
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range permitted {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
-			ConfigNames: []string{"min.insync.replicas"},
-		})
-	}
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	if len(permitted) < len(topics) {
-		err = kerr.TopicAuthorizationFailed
-	}
-	least := map[string]int{}
-	for _, t := range resp.Resources {
-		err = cmp.Or(err, kerr.ErrorForCode(t.ErrorCode))
-		for _, one := range t.Configs {
-			n, invalid := strconv.Atoi(display.OrEmpty(one.Value))
-			if one.Name == "min.insync.replicas" && invalid == nil {
-				least[t.ResourceName] = n
-			}
-		}
-	}
-	if err == nil && len(least) < len(topics) {
-		err = errors.New("the response lacks the setting")
-	}
-	return least, err
 }
 
 // describeLogDirs asks each node that is not gone for its log directories, and notes those that do not tell.

@@ -64,7 +64,7 @@ func (q *inquiry) learnTopic(ctx context.Context) (*topicFacts, error) {
 	if len(unreachable) == 0 && !slices.ContainsFunc(f.parts, leaderless) {
 		writes = begin(ctx, q.sampleWrites)
 	}
-	least, err := minISRs(ctx, q.avoidingDenials(), name)
+	least, err := q.avoidingDenials().MinISRs(ctx, name)
 	f.minISR, f.configErr = least[name], err
 	if slices.ContainsFunc(f.parts, func(p kadm.PartitionDetail) bool { return len(p.ISR) < len(p.Replicas) || p.Leader < 0 }) {
 		f.learnMoves(ctx, c)

@@ -134,7 +134,8 @@ func (c *Call) createdRow(t *kmsg.CreateTopicsRequestTopic, r protocol.TopicResu
 	if made, ok := c.Conn.Images.Load().TopicByID(r.ID); ok {
 		overrides = made.Config
 	}
-	for _, e := range config.DescribeTopic(c.Conn.values(), overrides, nil) {
+	described := config.DescribeTopic(c.Conn.values(), overrides, nil)
+	for _, e := range config.CapDefaults(described, int(row.ReplicationFactor)) {
 		row.Configs = append(row.Configs, kmsg.CreateTopicsResponseTopicConfig{
 			Name: e.Name, Value: shown(e.Value, e.Null), ReadOnly: e.ReadOnly, Source: int8(e.Source), IsSensitive: e.Sensitive,
 		})

@@ -132,7 +132,8 @@ func (s *Server) describe(kind protocol.ResourceType, name string, keys []string
 	if protocol.NodeID(id) != s.NodeID {
 		return invalid("Unexpected broker id, expected " + strconv.Itoa(int(s.NodeID)) + " or empty string, but received " + name)
 	}
-	return config.DescribeBroker(s.values(), keys), protocol.Fault{}
+	entries := config.DescribeBroker(s.values(), keys)
+	return config.CapDefaults(entries, len(s.Images.Load().Nodes())), protocol.Fault{}
 }
 
 func (s *Server) describeTopic(img *image.Image, name string, keys []string) ([]config.Entry, protocol.Fault) {
@@ -143,7 +144,8 @@ func (s *Server) describeTopic(img *image.Image, name string, keys []string) ([]
 	if !ok {
 		return nil, protocol.Fault{Code: protocol.UnknownTopicOrPartition}
 	}
-	return controller.SettingsOf(img, t).Describe(s.values(), keys), protocol.Fault{}
+	entries := controller.SettingsOf(img, t).Describe(s.values(), keys)
+	return config.CapDefaults(entries, int(t.ReplicationFactor())), protocol.Fault{}
 }
 
 func configRow(e *config.Entry, req *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {

@@ -27,24 +27,26 @@ func (s *Sources) placement(ctx context.Context) (out []condition.Found) {
 	}
 	nodes, quorum := len(img.Nodes()), s.Cluster.Quorum(ctx)
 	singleVoter := nodes > 1 && quorum != nil && len(quorum.Voters) == 1
-	if singleVoter || lacksReplicas(img) {
+	if singleVoter || lacksReplicas(img, s.Host.Images.Broker().Values()) {
 		out = append(out, condition.RedundancyLow.On("", ""))
 	}
 	return append(out, sharedRacks(img)...)
 }
 
-// lacksReplicas reports whether a partition has a single replica in a cluster of several nodes, or fewer than the
-// min.insync.replicas of its topic.
-func lacksReplicas(img *image.Image) bool {
-	floor := min(2, len(img.Nodes()))
+// lacksReplicas reports whether a partition of a cluster has no replica to spare, or one of a single broker has fewer
+// than its topic's own min.insync.replicas.
+func lacksReplicas(img *image.Image, defaults config.Values) bool {
 	for t := range img.EachTopic {
 		text, _ := config.Find(t.Config, "min.insync.replicas")
 		least, _ := strconv.Atoi(text) // zero if the topic does not set it
-		if protocol.IsInternal(t.Name) {
+		if len(img.Nodes()) > 1 {
+			c, _ := config.InForce(defaults, t.Config) // checked
+			least = int(c.MinInsyncReplicas) + 1
+		} else if protocol.IsInternal(t.Name) {
 			least = 0
 		}
 		for _, p := range t.EachPartition {
-			if len(p.Replicas) < max(floor, least) {
+			if len(p.Replicas) < least {
 				return true
 			}
 		}
