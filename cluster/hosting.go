@@ -176,6 +176,9 @@ func (h *hoster) reconfigured(t *image.Topic) {
 func resolve(img *image.Image, v config.Values, t *image.Topic) protocol.LogConfig {
 	c, err := config.InForce(v, t.Config)
 	invariant.Check(err == nil, "the settings of topic %q, checked when they were made, do not resolve: %v", t.Name, err)
+	if protocol.IsInternal(t.Name) { // whatever policy an earlier release has accepted
+		c.Compact, c.Delete = true, false
+	}
 	switch {
 	case !c.Remote.Enabled:
 	case controller.IsSecret(img, v.Static, t.Name):

@@ -42,7 +42,7 @@ func (v Values) Changed(changes map[string]*string, inherited Values) Values {
 	for key, value := range changes {
 		switch fallback, known := inherited[key]; {
 		case value != nil:
-			out[key] = *value
+			out[key], _ = Plain(key, *value) // a broker refuses what cannot be read
 		case known:
 			out[key] = fallback
 		default:

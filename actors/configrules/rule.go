@@ -1,5 +1,6 @@
-// Package configrules is the part of the table of settings that clients need too: who owns each key, and which changes
-// of its value can delete or reject data. Package cluster/config has the types, defaults and valid values. It is pure.
+// Package configrules is the part of the table of settings that clients need too: who owns each key, which changes
+// of its value can delete or reject data, and how durations and sizes are written. Package cluster/config has the
+// types, defaults and valid values. It is pure.
 //
 // A key without a row, such as one of another vendor, belongs to the user and has no risk.
 package configrules

@@ -1,6 +1,9 @@
 package config
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // WorkerPrefix is what the settings of a worker of Connect begin with, where it runs in the process of a broker.
 const WorkerPrefix = "connect."
@@ -23,4 +26,17 @@ func (b *Broker) Worker() (settings map[string]string, enabled bool) {
 		}
 	}
 	return settings, b.Bool("connect.enable")
+}
+
+// WorkerTopics returns the topics in which the embedded worker keeps its state, if there is one.
+func (b *Broker) WorkerTopics() []string {
+	settings, enabled := b.Worker()
+	if !enabled {
+		return nil
+	}
+	return []string{
+		cmp.Or(settings["config.storage.topic"], "connect-configs"),
+		cmp.Or(settings["offset.storage.topic"], "connect-offsets"),
+		cmp.Or(settings["status.storage.topic"], "connect-status"),
+	}
 }

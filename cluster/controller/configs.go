@@ -154,8 +154,12 @@ func (d *decider) settingsOf(r protocol.AlterResource) ([]protocol.ConfigEntry, 
 // alter carries out one operation on sorted entries, which it may change.
 func alter(kind protocol.ResourceType, entries []protocol.ConfigEntry, op protocol.AlterOp) ([]protocol.ConfigEntry, protocol.Fault) {
 	at, found := slices.BinarySearchFunc(entries, op.Key, func(e protocol.ConfigEntry, key string) int { return strings.Compare(e.Key, key) })
-	value := op.Value
+	value, err := configrules.Plain(op.Key, op.Value)
 	switch op.Op {
+	case protocol.ConfigSet:
+		if err != nil {
+			return nil, fault(protocol.InvalidConfig, err.Error())
+		}
 	case protocol.ConfigDelete:
 		if found {
 			entries = slices.Delete(entries, at, at+1)

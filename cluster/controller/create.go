@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -117,7 +118,8 @@ func (s *nameSet) take(name string) { s.taken[image.UnifyCollisions(name)] = nam
 // createTopic decides one topic whose name is free.
 func (d *decider) createTopic(c *protocol.CreateTopics, t *protocol.NewTopic, row *protocol.TopicResult) {
 	settings, bad := d.newSettings(t.Configs)
-	if row.Fault = cmp.Or(bad, checkSchemasMarker(t.Name, settings)); row.Failed() {
+	settings = d.withOwnPolicy(t.Name, settings)
+	if row.Fault = cmp.Or(bad, d.checkOwnTopic(t.Name, nil, settings)); row.Failed() {
 		return
 	}
 	settings = d.withDefaultTiering(t.Name, settings)
@@ -164,7 +166,11 @@ func (d *decider) newSettings(configs []protocol.ConfigEntry) ([]protocol.Config
 	if len(null) > 0 {
 		return nil, fault(protocol.InvalidConfig, "Null value not supported for topic configs: "+strings.Join(null, ","))
 	}
-	settings := config.Sort(slices.Clone(configs))
+	settings, err := configrules.PlainSettings(configs)
+	if err != nil {
+		return nil, fault(protocol.InvalidConfig, err.Error())
+	}
+	settings = config.Sort(settings)
 	return settings, d.checkTopicSettings(settings)
 }
 

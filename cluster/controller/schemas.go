@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"slices"
-
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
@@ -17,19 +15,6 @@ func claimedByRegistry(topic string, settings []protocol.ConfigEntry) bool {
 func (d *decider) storesSchemas(topic string, settings []protocol.ConfigEntry) bool {
 	return claimedByRegistry(topic, settings) ||
 		topic == protocol.SchemasTopic && len(d.defaults().List("schema.registry.listeners")) > 0
-}
-
-// checkSchemasTopic keeps the registry's log compacted, which also rules out DeleteRecords. The policy must be the
-// topic's own, because the brokers' default can change.
-func (d *decider) checkSchemasTopic(topic string, has, will []protocol.ConfigEntry) protocol.Fault {
-	if !d.storesSchemas(topic, has) && !d.storesSchemas(topic, will) {
-		return checkSchemasMarker(topic, will)
-	}
-	if policy, _ := config.Find(will, "cleanup.policy"); !slices.Equal(config.SplitList(policy), []string{"compact"}) {
-		return fault(protocol.InvalidConfig,
-			"The schema registry needs cleanup.policy=compact on _schemas: retention would delete schemas in use.")
-	}
-	return protocol.Fault{}
 }
 
 func checkSchemasMarker(topic string, settings []protocol.ConfigEntry) protocol.Fault {

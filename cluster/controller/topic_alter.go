@@ -19,7 +19,7 @@ func (d *decider) alterTopic(r protocol.AlterResource, will []protocol.ConfigEnt
 	after, tieringFault := d.alterTiering(t, before, after)
 	effective, _ := after.Effective()
 	records := after.records(d.img, t)
-	f := cmp.Or(d.checkTopicSettings(effective), d.checkSchemasTopic(t.Name, before.Own, will), tieringFault,
+	f := cmp.Or(d.checkTopicSettings(effective), d.checkOwnTopic(t.Name, before.Own, will), tieringFault,
 		d.checkIceberg(t.Name, before.Own, will), checkLevel(d.img, records...))
 	if f.Failed() {
 		return nil, f

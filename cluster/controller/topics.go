@@ -53,12 +53,17 @@ func (d *decider) deleteTopic(c *protocol.DeleteTopics, ref protocol.TopicRef, r
 		row.Fault = fault(protocol.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	case deleted[t.ID]:
 		row.Fault = fault(protocol.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
+	case d.stateIn(t.Name, t.Config) != "":
+		row.Name, row.ID = t.Name, t.ID
+		row.Fault = fault(protocol.InvalidRequest, t.Name+" cannot be deleted: it holds "+d.stateIn(t.Name, t.Config)+
+			". Delete single groups, subjects or connectors instead.")
 	default:
 		row.Name, row.ID = t.Name, t.ID
 		deleted[t.ID] = true
 		if row.Fault = d.mutate(c.By, c.Strict, int(t.NumPartitions())); !row.Failed() {
 			d.add(&image.TopicDeleted{ID: t.ID})
 			d.add(replaceConfig(image.RestoreResource(t.ID), d.img.RestoreNotes(t.ID), nil)...)
+			d.add(replaceConfig(image.GrowthResource, d.img.GrowthNotes(t.ID), nil)...)
 		}
 	}
 }

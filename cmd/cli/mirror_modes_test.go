@@ -156,7 +156,7 @@ func TestEachMirroredTopicFailsAndIsPromotedAlone(t *testing.T) {
 		for _, topic := range []string{"a.b", "clash", "secret", "keyless", "orders", "bills"} {
 			m.do("topic create -p 1 OLD "+topic, "produce OLD "+topic)
 		}
-		m.do("acl deny mover read topic:secret OLD", "topic alter keyless --set cleanup.policy=compact OLD")
+		m.do("acl deny mover read topic:secret OLD", "topic alter keyless --set cleanup.policy=compact -y OLD")
 		defer m.start()()
 		m.await("mirror status BOTH", `secret +failed .*READ`)
 		if !m.keeps {

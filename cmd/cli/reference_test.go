@@ -76,6 +76,7 @@ type documentedSetting struct {
 	Key, Scope, Type, Valid, Update, Effect, Doc, Owner string
 	Default                                             *string
 	Synonyms, Risks                                     []string
+	Shared                                              bool
 }
 
 func (s documentedSetting) markdown() string {
@@ -88,6 +89,9 @@ func (s documentedSetting) markdown() string {
 	}
 	if s.Scope == "broker" && strings.HasPrefix(s.Update, "while running") {
 		fallback += strings.Replace(s.Update, "while running", ", dynamic", 1)
+	}
+	if s.Shared {
+		fallback += ", shared"
 	}
 	text := s.Doc
 	if s.Valid != "" {

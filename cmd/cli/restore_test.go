@@ -49,7 +49,7 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 	expect("backup list"+url, 0, "SERIES POINT")
 	expect("backup list"+url+restoreKey+"x", 0, "needs another key")
 	expect("backup list file://"+t.TempDir(), shell.ExitNotFound, "no backup")
-	expect("backup verify"+url+restoreKey, 0, "orders 1 1 2", "can be restored")
+	expect("backup verify"+url+restoreKey, 0, "orders 1 3 2", "can be restored")
 	expect("backup verify"+url, shell.ExitUsage, "backup.encryption.key")
 	expect("backup verify"+url+restoreKey+"x", shell.ExitAuth, "wrong encryption key", "metadata/")
 	expect(command+" --at 2999-01-01", shell.ExitUsage, "in the future")
@@ -57,7 +57,7 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 	expect(command+" --at=", shell.ExitUsage, "empty")
 	expect(command+" --set peer.listeners="+testkit.Address(t), shell.ExitUsage, "remote.storage.url")
 	expect(command+" --set log.dirs="+original, shell.ExitUsage, "has the data of a cluster")
-	expect(command+" --dry-run", 0, "orders 1 1 2")
+	expect(command+" --dry-run", 0, "orders 1 3 2")
 	if _, err := os.Stat(restored); err == nil {
 		t.Fatal("a dry run or a refused restore has created the data directory")
 	}
@@ -146,7 +146,7 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 			execute(t, addr, "topic delete copy --yes")
 			expect("config alter cluster --unset backup.damage", 0)
 			expect("backup status --wait 1m", 0)
-			expect("backup verify file://"+store+restoreKey, 0, "orders 1 1 1")
+			expect("backup verify file://"+store+restoreKey, 0, "orders 1 3 1")
 		})
 	}
 }

@@ -103,7 +103,7 @@ func TestTrimOfACompactedTopicSaysWhy(t *testing.T) {
 	t.Parallel()
 	addr := troupeAt(t)
 	fill(t, addr, 3, 0)
-	if _, errs, code := execute(t, addr, "topic alter t --set cleanup.policy=compact"); code != 0 {
+	if _, errs, code := execute(t, addr, "topic alter t --set cleanup.policy=compact --yes"); code != 0 {
 		t.Fatal(errs)
 	}
 	_, errs, code := execute(t, addr, "topic trim t --to end --yes")

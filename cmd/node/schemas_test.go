@@ -125,8 +125,8 @@ func (r *registries) mustLog(s *ship, prefix string) {
 }
 
 func TestSchemaStoreCreatesItsTopicAtTheFirstRecord(t *testing.T) {
-	r := newRegistries(t)
 	for _, text := range []string{"a", strings.Repeat("b", 7<<20)} {
+		r := newRegistries(t)
 		r.mustRead("", r.ships...)
 		r.mustWrite(r.ships[0], "", "")
 		if r.topic() != nil {
@@ -140,6 +140,7 @@ func TestSchemaStoreCreatesItsTopicAtTheFirstRecord(t *testing.T) {
 			r.until("followed", func() bool { return s.node.Schemas().Snapshot().(concatenation).text == text })
 		}
 		r.command(r.ships[0], &protocol.DeleteTopics{Topics: []protocol.TopicRef{{Name: protocol.SchemasTopic}}})
+		r.mustRead(text, r.ships...) // the deletion was refused
 	}
 }
 
@@ -224,6 +225,7 @@ func TestSchemaStoreReloadsAfterAnUncleanElection(t *testing.T) {
 		Assignments: []protocol.ReplicaAssignment{{Replicas: []protocol.NodeID{1, 2}}},
 	}}})
 	r.set(reader, "cleanup.policy", "compact")
+	r.set(reader, "min.insync.replicas", "1")
 	r.mustWrite(reader, "a", "")
 	r.set(reader, "unclean.leader.election.enable", "true")
 	stale.Process().Kill()

@@ -74,7 +74,7 @@ var rooms = map[string][]string{
 		"actors/connect/internal/packets", "actors/env/bounded"},
 	"actors/connect/sql": {"actors/connect", "actors/connect/internal/packets", "actors/env/bounded",
 		"actors/connect/internal/compare", "actors/connect/internal/placeholder", "actors/pattern"},
-	"actors/connect/file": {"actors/connect", "actors/connect/convert", "actors/env/bounded"},
+	"actors/connect/file": {"actors/connect", "actors/connect/convert", "actors/env/bounded", "actors/env/osenv"},
 	"actors/connect/web":  {"actors/connect", "actors/connect/convert"},
 	"actors/connect/s3": {"actors/connect/registry", "actors/connect", "actors/connect/convert",
 		"actors/connect/internal/parquet",

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -144,7 +145,25 @@ func (c *Client) AlterConfigs(ctx context.Context, name string, configs []kadm.A
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, problem.ShardError(err))
 	}
-	return Changes{{Name: name, Done: "altered: " + describeAlterations(configs), DryRun: dry}}, nil
+	row := Change{Name: name, Done: "altered: " + describeAlterations(configs), DryRun: dry}
+	if dry {
+		kind, id := r.inRequests()
+		row.Risk, row.Deletes = c.risks(ctx, kind, id, configs)
+	}
+	return Changes{row}, nil
+}
+
+// inRequests returns the type and the name of the resource in the Kafka protocol.
+func (r Resource) inRequests() (kmsg.ConfigResourceType, string) {
+	switch {
+	case r.Topic != "":
+		return kmsg.ConfigResourceTypeTopic, r.Topic
+	case r.Group != "":
+		return kmsg.ConfigResourceTypeGroupConfig, r.Group
+	case r.Cluster:
+		return kmsg.ConfigResourceTypeBroker, ""
+	}
+	return kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(r.Broker))
 }
 
 func (r Resource) alter(ctx context.Context, c *Client, configs []kadm.AlterConfig, dry bool) (kadm.AlterConfigsResponses, error) {

@@ -3,14 +3,19 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // ruleOf returns the rule of a setting, and its built-in default if it inherits from no broker setting.
@@ -59,26 +64,108 @@ func inMillis(key, value string) string {
 	return value
 }
 
-// SettingRisks says how changes of a topic's or a broker's settings can delete or reject data. A nil value unsets its
-// key. If the present values cannot be read, every change of a key that has risks counts.
-func (c *Client) SettingRisks(
-	ctx context.Context, kind kmsg.ConfigResourceType, name string, changes map[string]*string,
-) (risks []string) {
-	var described kmsg.DescribeConfigsResponseResource
-	if resources, err := c.DescribeResources(ctx, kind, name); err == nil {
-		described = resources[0]
-	}
-	own := kmsg.ConfigSourceDynamicTopicConfig
-	if kind == kmsg.ConfigResourceTypeBroker {
-		own = kmsg.ConfigSourceDynamicBrokerConfig
-	}
-	before := ValuesWithout(described)
-	after := before.Changed(changes, ValuesWithout(described, own))
-	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		rule, _ := ruleOf(kind, key)
-		if risk := rule.RiskIn(before, after); risk.Harm != configrules.Harmless {
-			risks = append(risks, risk.Text)
+// addRisks says in the rows of a dry run how it can delete or reject data. Each row is named after its resource.
+func (c *Client) addRisks(ctx context.Context, kind kmsg.ConfigResourceType, configs []kadm.AlterConfig, rows Changes) {
+	for i := range rows {
+		if row := &rows[i]; row.DryRun && row.Error == "" {
+			row.Risk, row.Deletes = c.risks(ctx, kind, row.Name, configs)
 		}
 	}
-	return risks
+}
+
+// ownSources are the sources of the values that are set on a resource itself.
+var ownSources = map[kmsg.ConfigResourceType]kmsg.ConfigSource{
+	kmsg.ConfigResourceTypeTopic:       kmsg.ConfigSourceDynamicTopicConfig,
+	kmsg.ConfigResourceTypeBroker:      kmsg.ConfigSourceDynamicBrokerConfig,
+	kmsg.ConfigResourceTypeGroupConfig: kmsg.ConfigSourceGroupConfig,
+}
+
+// risks returns a line for each risk of a change, and whether it can delete data that exists. If the present values
+// cannot be read, every change of a key that has risks counts.
+func (c *Client) risks(ctx context.Context, kind kmsg.ConfigResourceType, name string, configs []kadm.AlterConfig,
+) (_ string, deletes bool) {
+	changes := map[string]*string{}
+	for _, change := range configs {
+		if rule, _ := ruleOf(kind, change.Name); rule.Risky() {
+			changes[change.Name] = change.Value
+		}
+	}
+	if len(changes) == 0 {
+		return "", false
+	}
+	before, inherited := c.presentValues(ctx, kind, name)
+	after := before.Changed(changes, inherited)
+	var lines []string
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		rule, _ := ruleOf(kind, key)
+		risk := rule.RiskIn(before, after)
+		if risk.Harm == configrules.Harmless {
+			continue
+		}
+		affected := risk.Harm == configrules.Deletes
+		var extent string
+		switch {
+		case affected && kind == kmsg.ConfigResourceTypeTopic && rule.Retention:
+			extent, affected = c.recordsAtRisk(ctx, "the topic", key, after[key], name)
+		case affected && strings.HasPrefix(key, "log."):
+			extent, affected = c.recordsAtRisk(ctx, "the cluster", key, after[key])
+		}
+		risk.Text += extent
+		deletes = deletes || affected
+		lines = append(lines, risk.Text)
+	}
+	return strings.Join(lines, "\n"), deletes
+}
+
+// presentValues returns the values of a resource, and those that it would have without its own. A broker without a
+// name stands for the defaults of all brokers, whose values one of them supplies.
+func (c *Client) presentValues(ctx context.Context, kind kmsg.ConfigResourceType, name string,
+) (values, inherited configrules.Values) {
+	own := ownSources[kind]
+	var hidden []kmsg.ConfigSource
+	if kind == kmsg.ConfigResourceTypeBroker && name == "" {
+		brokers, err := c.Admin.ListBrokers(ctx)
+		if err != nil || len(brokers) == 0 {
+			return nil, nil
+		}
+		name = strconv.Itoa(int(brokers[0].NodeID))
+		hidden, own = append(hidden, own), kmsg.ConfigSourceDynamicDefaultBrokerConfig
+	}
+	resources, err := c.DescribeResources(ctx, kind, name)
+	if err != nil {
+		return nil, nil
+	}
+	return ValuesWithout(resources[0], hidden...), ValuesWithout(resources[0], append(hidden, own)...)
+}
+
+// recordsAtRisk says how many records some topics have, or all if none is named, and for retention.ms how many of them
+// are beyond the new value.
+func (c *Client) recordsAtRisk(ctx context.Context, where, key, value string, topics ...string,
+) (extent string, affected bool) {
+	if len(topics) == 0 {
+		if hidden, err := hiddenTopics(ctx, c); err != nil || hidden > 0 {
+			return "", true
+		}
+	}
+	starts, startErr := sumOffsets(c.Admin.ListStartOffsets(ctx, topics...))
+	ends, endErr := sumOffsets(c.Admin.ListEndOffsets(ctx, topics...))
+	if startErr != nil || endErr != nil {
+		return "", true
+	}
+	if ends == starts {
+		return "; " + where + " is empty", false
+	}
+	extent = "; " + where + " has " + display.Count(int(ends-starts), "record")
+	if millis, err := strconv.ParseInt(value, 10, 64); err == nil && key == "retention.ms" {
+		cut := max(time.Now().UnixMilli()-millis, 0)
+		if kept, err := sumOffsets(c.Admin.ListOffsetsAfterMilli(ctx, cut, topics...)); err == nil {
+			extent += fmt.Sprintf(", and %d are older than that", kept-starts)
+		}
+	}
+	return extent, true
+}
+
+func sumOffsets(offsets kadm.ListedOffsets, err error) (sum int64, _ error) {
+	offsets.Each(func(o kadm.ListedOffset) { sum += o.Offset })
+	return sum, cmp.Or(err, offsets.Error())
 }

@@ -22,6 +22,7 @@ func (c *Client) AlterGroups(ctx context.Context, groups []string, configs []kad
 	var rows Changes
 	var bad failed
 	alteredRows("group", groups, got, Change{Done: "altered: " + describeAlterations(configs), DryRun: dry}, &rows, &bad)
+	c.addRisks(ctx, kmsg.ConfigResourceTypeGroupConfig, configs, rows)
 	return rows, bad.err()
 }
 

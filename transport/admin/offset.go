@@ -1,12 +1,11 @@
 package admin
 
 import (
-	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -137,7 +136,7 @@ func parseTimePair(first, last string, now time.Time) (out OffsetRange, err erro
 	case last == "end":
 		out.To = Bound{Kind: BoundEnd}
 	case first != "" && isLength(last):
-		length, _ := parseDuration(last)
+		length, _ := configrules.ParseDuration(last)
 		out.To = Bound{Kind: BoundTime, At: out.From.At.Add(length)}
 	default:
 		out.To, err = parseTime(last, now)
@@ -147,7 +146,7 @@ func parseTimePair(first, last string, now time.Time) (out OffsetRange, err erro
 
 // isLength reports whether s is a duration without sign.
 func isLength(s string) bool {
-	_, err := parseDuration(s)
+	_, err := configrules.ParseDuration(s)
 	return err == nil && s[0] != '-' && s[0] != '+'
 }
 
@@ -158,20 +157,4 @@ func parseTime(s string, now time.Time) (Bound, error) {
 		return Bound{}, err
 	}
 	return Bound{Kind: BoundTime, At: at}, nil
-}
-
-// parseDuration is time.ParseDuration that also knows days. A number without unit is none.
-func parseDuration(s string) (time.Duration, error) {
-	if rest, ok := strings.CutSuffix(s, "d"); ok {
-		days, err := strconv.ParseFloat(rest, 64)
-		nanos := days * 24 * float64(time.Hour)
-		if err != nil || !(math.Abs(nanos) < math.MaxInt64) { // also NaN: what it becomes as a whole number depends on the processor
-			return 0, fmt.Errorf("%q is not a valid duration", s)
-		}
-		return time.Duration(nanos), nil
-	}
-	if s == "" || s[len(s)-1] >= '0' && s[len(s)-1] <= '9' {
-		return 0, fmt.Errorf("%q is not a valid duration", s)
-	}
-	return time.ParseDuration(s)
 }

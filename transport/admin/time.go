@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/configrules"
 )
 
 // isoTime matches a date with a time of day, in ISO 8601's extended or basic format.
@@ -24,7 +26,7 @@ var isoTime = regexp.MustCompile(`^(\d{4})-?(\d\d)-?(\d\d)(?:T| +)` + // year, m
 //
 // A time without a zone is UTC. A time of day alone is refused: a guess of its day could select the wrong records.
 func ParseTime(text string, now time.Time) (time.Time, error) {
-	if age, err := parseDuration(text); err == nil {
+	if age, err := configrules.ParseDuration(text); err == nil {
 		return now.Add(-age.Abs()), nil
 	}
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n > 0 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/transport/admin/display"
@@ -22,7 +23,9 @@ type Change struct {
 	Done   string `json:"done" doc:"what was done, or 'would be ...' with --dry-run; empty if it failed"`
 	Error  string `json:"error,omitempty"`
 	DryRun bool   `json:"dry_run,omitempty"`
-	Risk   string `json:"risk,omitempty" doc:"in a dry run of the HTTP API: how settings can delete or reject data"`
+	Risk   string `json:"risk,omitempty" doc:"how a change of settings can delete or reject data, a line for each risk"`
+	// Deletes says, in a dry run, that one of the risks is the deletion of data that exists.
+	Deletes bool `json:"-"`
 }
 
 type Changes []Change
@@ -161,6 +164,7 @@ func alterTopicConfigs(ctx context.Context, c *Client, topics []string, configs 
 		return err
 	}
 	alteredRows("topic", topics, got, Change{Done: "altered: " + describeAlterations(configs), DryRun: dry}, rows, bad)
+	c.addRisks(ctx, kmsg.ConfigResourceTypeTopic, configs, *rows)
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
@@ -21,7 +22,7 @@ func FuzzPlaces(f *testing.F) {
 		ParseSeekTarget(s, now)
 		parseQuestion(s, now)
 		ParseTrim(s, time.Now())
-		if _, err := parseDuration(s); err != nil {
+		if _, err := configrules.ParseDuration(s); err != nil {
 			return
 		}
 		if ago, err := parseTime(s, now); err != nil || ago.At.After(now) {

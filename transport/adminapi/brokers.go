@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -37,12 +34,7 @@ func alterBroker(ctx context.Context, c *caller, in *struct {
 	ID   int32 `path:"id" minimum:"0"`
 	Body brokerChange
 }) (admin.Changes, error) {
-	id := fmt.Sprint(in.ID)
-	rows, err := c.AlterConfigs(ctx, "broker/"+id, alterations(in.Body.Configs), in.DryRun)
-	if err == nil && in.DryRun {
-		rows[0].Risk = strings.Join(c.SettingRisks(ctx, kmsg.ConfigResourceTypeBroker, id, in.Body.Configs), "\n")
-	}
-	return rows, err
+	return c.AlterConfigs(ctx, fmt.Sprint("broker/", in.ID), alterations(in.Body.Configs), in.DryRun)
 }
 
 type storedReplica struct {

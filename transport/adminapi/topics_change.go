@@ -6,12 +6,10 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -49,11 +47,7 @@ func alterTopic(ctx context.Context, c *caller, in *struct {
 	if (len(in.Body.Configs) == 0) == (in.Body.Partitions == 0) { // with both, one could fail and the other apply
 		return nil, problem.Usage(`{"configs":{"retention.ms":"60000"}}`, "send either configs or partitions")
 	}
-	rows, err := c.AlterTopics(ctx, []string{in.Name}, alterations(in.Body.Configs), in.Body.Partitions, in.DryRun)
-	if err == nil && in.DryRun && len(in.Body.Configs) > 0 {
-		rows[0].Risk = strings.Join(c.SettingRisks(ctx, kmsg.ConfigResourceTypeTopic, in.Name, in.Body.Configs), "\n")
-	}
-	return rows, err
+	return c.AlterTopics(ctx, []string{in.Name}, alterations(in.Body.Configs), in.Body.Partitions, in.DryRun)
 }
 
 // alterations unsets the settings whose value is nil.

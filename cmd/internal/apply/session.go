@@ -168,7 +168,7 @@ func (s *session) confirm() error {
 		parts = append(parts, "delete "+display.Count(deleted[noun], noun))
 	}
 	if resets > 0 {
-		parts = append(parts, "reset settings that the input lacks, of "+display.Count(resets, "resource"))
+		parts = append(parts, "make risky changes to the settings of "+display.Count(resets, "resource"))
 	}
 	if len(parts) == 0 {
 		return nil

@@ -47,6 +47,7 @@ type settingDoc struct {
 	Effect   string   `json:"effect" doc:"enforced, no effect (accepted and described), or refused if it would restrict access"`
 	Synonyms []string `json:"synonyms,omitempty" doc:"broker settings that supply the value if it is not set, in order of precedence"`
 	Doc      string   `json:"doc"`
+	Shared   bool     `json:"shared,omitempty" doc:"all nodes of a cluster must have the same value"`
 	Owner    string   `json:"owner" doc:"user, broker or reassignment"`
 	Risks    []string `json:"risks,omitempty" doc:"the changes that can delete or reject data"`
 
@@ -95,6 +96,9 @@ func (d settingDoc) rows() [][]string {
 	if len(d.Synonyms) > 0 {
 		out = append(out, []string{"falls back to", strings.Join(d.Synonyms, ", ")})
 	}
+	if d.Shared {
+		out = append(out, []string{"shared", "the same on all nodes: a new node with another value is refused"})
+	}
 	out = append(out, []string{"owner", d.Owner})
 	for _, risk := range d.Risks {
 		out = append(out, []string{"risk", risk})
@@ -106,6 +110,7 @@ func docOf(k *config.Key, scope string) settingDoc {
 	d := settingDoc{Key: k.Name, Scope: scope, Type: k.Type.String(), Valid: k.Valid.Rule, Effect: string(k.Effect()), Doc: k.Documentation()}
 	rule := rules[scope](k.Name)
 	d.Owner, d.Risks = rule.Owner.String(), rule.Hazards()
+	d.Shared = scope == scopeBroker && k.Shared()
 	for _, s := range k.Synonyms {
 		if s != k.Name {
 			d.Synonyms = append(d.Synonyms, s)
@@ -223,11 +228,11 @@ func configDescribe(a *shell.App) *cobra.Command {
 func configAlter(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "alter RESOURCE", Short: "Change settings of " + admin.ResourceUsage, Args: shell.ArgCount(1, 1, admin.ResourceUsage),
-		Example:           "  troupe config alter cluster --set log.retention.ms=86400000\n  troupe config alter broker/1 --unset log.retention.ms",
+		Example:           "  troupe config alter cluster --set log.retention.ms=30d\n  troupe config alter broker/1 --unset log.retention.ms",
 		ValidArgsFunction: a.CompleteResources,
 	}
 	set, unset := shell.AlterFlags(cmd, resourceKeys)
-	dry := cmd.Flags().Bool("dry-run", false, shell.DryAlterHelp)
+	alter := shell.Alters(a, cmd)
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, args []string) (admin.Changes, error) {
 		if _, err := admin.ParseResource(args[0]); err != nil {
 			return nil, err
@@ -239,8 +244,8 @@ func configAlter(a *shell.App) *cobra.Command {
 		if len(configs) == 0 {
 			return nil, problem.Usage("--set KEY=VALUE or --unset KEY", "nothing to alter")
 		}
-		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Changes, error) {
-			return c.AlterConfigs(ctx, args[0], configs, *dry)
+		return alter(ctx, func(ctx context.Context, c *admin.Client, dry bool) (admin.Changes, error) {
+			return c.AlterConfigs(ctx, args[0], configs, dry)
 		})
 	})
 }

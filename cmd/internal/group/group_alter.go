@@ -19,7 +19,7 @@ func groupAlter(a *shell.App) *cobra.Command {
 		ValidArgsFunction: a.CompleteGroups,
 	}
 	set, unset := shell.AlterFlags(cmd, shell.GroupKeys)
-	dry := cmd.Flags().Bool("dry-run", false, shell.DryAlterHelp)
+	alter := shell.Alters(a, cmd)
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, groups []string) (admin.Changes, error) {
 		configs, err := shell.Alterations(*set, *unset)
 		if err != nil {
@@ -28,8 +28,8 @@ func groupAlter(a *shell.App) *cobra.Command {
 		if len(configs) == 0 {
 			return nil, problem.Usage("--set KEY=VALUE or --unset KEY", "nothing to alter")
 		}
-		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Changes, error) {
-			return c.AlterGroups(ctx, groups, configs, *dry)
+		return alter(ctx, func(ctx context.Context, c *admin.Client, dry bool) (admin.Changes, error) {
+			return c.AlterGroups(ctx, groups, configs, dry)
 		})
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -96,6 +97,10 @@ func quotaValues(args []string) (ops []kadm.AlterClientQuotaOp, _ error) {
 		}
 		if err := checkQuotaName(key); err != nil {
 			return nil, err
+		}
+		value, err := configrules.Plain(key, value)
+		if err != nil {
+			return nil, problem.Usage(key+"=10MB", "%v", err)
 		}
 		number, err := strconv.ParseFloat(value, 64)
 		if err != nil || !(number > 0) {

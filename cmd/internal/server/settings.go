@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/container"
@@ -74,6 +75,9 @@ func readSettings(h container.Host, file string, environ, flags []string, d *con
 	}
 	if *d, err = container.Translate(h, entries, pinnedDirs); err != nil {
 		return nil, resolved.Hide(deploymentFailure(err))
+	}
+	if d.Settings, err = configrules.PlainSettings(d.Settings); err != nil {
+		return nil, resolved.Hide(badSetting(err))
 	}
 	d.Warnings = append(d.Warnings, variables.warnings...)
 	for _, other := range mounted {

@@ -80,6 +80,9 @@ func ChangeRowsTable(rows admin.Changes) [][]string {
 	out := [][]string{{"NAME", "RESULT"}}
 	for _, r := range rows {
 		out = append(out, []string{r.Name, Outcome(r.Done, r.Error, r.DryRun)})
+		for risk := range strings.Lines(r.Risk) {
+			out = append(out, []string{"", "risk: " + strings.TrimSpace(risk)})
+		}
 	}
 	return out
 }

@@ -43,14 +43,14 @@ func topicCreate(a *shell.App) *cobra.Command {
 func topicAlter(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "alter TOPIC...", Short: "Change settings of topics, or add partitions", Args: shell.ArgCount(1, -1, "the name of at least one topic"),
-		Example:           "  troupe topic alter orders --set retention.ms=3600000\n  troupe topic alter orders --partitions 12",
+		Example:           "  troupe topic alter orders --set retention.ms=30d\n  troupe topic alter orders --partitions 12",
 		ValidArgsFunction: a.CompleteTopics,
 	}
 	f := cmd.Flags()
 	partitions := f.Int32P("partitions", "p", 0, "new total number of partitions, larger than now")
 	set, unset := shell.AlterFlags(cmd, shell.TopicKeys)
 	f.Var(f.Lookup("set").Value, "config", "--set, as kafka-topics calls it")
-	dry := f.Bool("dry-run", false, shell.DryAlterHelp)
+	alter := shell.Alters(a, cmd)
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, topics []string) (admin.Changes, error) {
 		configs, err := shell.Alterations(*set, *unset)
 		if err != nil {
@@ -62,8 +62,8 @@ func topicAlter(a *shell.App) *cobra.Command {
 		if len(configs) == 0 && *partitions == 0 {
 			return nil, problem.Usage("--set KEY=VALUE, --unset KEY or --partitions N", "nothing to alter")
 		}
-		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Changes, error) {
-			return c.AlterTopics(ctx, topics, configs, *partitions, *dry)
+		return alter(ctx, func(ctx context.Context, c *admin.Client, dry bool) (admin.Changes, error) {
+			return c.AlterTopics(ctx, topics, configs, *partitions, dry)
 		})
 	})
 }

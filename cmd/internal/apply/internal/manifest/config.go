@@ -86,7 +86,7 @@ func (p *parser) value(e entry, kind Kind) Value {
 	case t == config.Boolean:
 		return Value{Text: strconv.FormatBool(p.boolean(n, e.key))}
 	case t == config.Short || t == config.Int || t == config.Long:
-		value, _ := p.integer(n, e.key)
+		value, _ := p.integer(p.withoutUnit(n, e.key), e.key)
 		return Value{Text: strconv.FormatInt(value, 10)}
 	case t == config.Double:
 		value, _ := p.number(n, e.key)

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/textfile"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -138,6 +139,21 @@ var (
 	grouped = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}\.\d{3}$`)
 )
 
+// withoutUnit converts a duration or a size to the plain number that a key takes.
+func (p *parser) withoutUnit(n *node, key string) *node {
+	if n == nil {
+		return nil
+	}
+	text, err := configrules.Plain(key, n.text)
+	if err != nil {
+		p.fail(n.at, "%v", err)
+		return nil
+	}
+	plain := *n
+	plain.text = text
+	return &plain
+}
+
 // number reads a decimal number.
 func (p *parser) number(n *node, what string) (float64, bool) {
 	text := strings.TrimSpace(p.text(n, what))
@@ -147,7 +163,7 @@ func (p *parser) number(n *node, what string) (float64, bool) {
 	case n.plain && leadingZero.MatchString(text):
 		p.fail(n.at, "%s: %s is octal to some YAML readers and decimal to others; remove the leading zero", what, text)
 	case !decimal.MatchString(text) || err != nil:
-		p.fail(n.at, "%s must be a decimal number without a unit or separators, not %q", what, text)
+		p.fail(n.at, "%s must be a decimal number without separators, not %q", what, text)
 	default:
 		return f, true
 	}

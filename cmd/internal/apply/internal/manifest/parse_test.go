@@ -78,7 +78,7 @@ var invalid = []struct{ text, want string }{
 	{"apiVersion: cluster.redpanda.com/v1alpha2\nkind: Topic", "line 1: kind Topic of cluster.redpanda.com"},
 	{topicConfig + "retention.ms: 9223372036854775808", "line 4: retention.ms: 9223372036854775808 does not fit"},
 	{topicConfig + "retention.ms: 9.223372036854776e+18", "may have lost digits"},
-	{topicConfig + "retention.ms: 7d", "line 4: retention.ms must be a decimal number"},
+	{topicConfig + "retention.ms: 7GB", `line 4: retention.ms: "7GB" is not a duration`},
 	{topicConfig + "retention.ms: 0x10", "must be a decimal number"},
 	{topicConfig + "retention.ms: 600.000", "without separators"},
 	{topicConfig + "retention.ms: 1.5", "whole number"},

@@ -56,7 +56,7 @@ func (p *parser) addQuota(at Pos, e Entity, limits *node, names []string) {
 	p.fields(limits, "the limits of a quota", names...)
 	q := Quota{at, e, map[string]float64{}}
 	for i, name := range names {
-		if value, ok := p.number(limits.get(name), name); ok {
+		if value, ok := p.number(p.withoutUnit(limits.get(name), quotaKeys[i]), name); ok {
 			q.Limits[quotaKeys[i]] = value
 			if value <= 0 {
 				p.fail(limits.get(name).at, "%s must be greater than 0; remove it for no limit", name)

@@ -73,7 +73,7 @@ type Change struct {
 	At     manifest.Pos
 	Fields []Field
 	Risks  []string
-	// Confirm says that the change removes something that the input does not mention.
+	// Confirm says that the change deletes data, or removes something that the input does not mention.
 	Confirm bool
 	// Op is one of the types below. Changes of one Step have the same type, except in the last steps.
 	Op any

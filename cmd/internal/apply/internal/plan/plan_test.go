@@ -108,7 +108,7 @@ delete ACL User:old deny read on topic t !!`},
 - {kind: Topic, name: d, config: {retention.bytes: 1}}
 - {kind: Topic, name: c}`, want: `update Topic b retention.ms !!
 update Topic c retention.ms
-update Topic d retention.bytes !
+update Topic d retention.bytes !!
 update Topic a partitions !
 update Topic a replication !`},
 	{name: "risks", have: `
@@ -118,7 +118,7 @@ update Topic a replication !`},
 - {kind: Topic, name: d, config: {retention.ms: 5000}}
 - {kind: Topic, name: e}`, input: topicsNamed("a b c d") + `
 - {kind: Topic, name: e, config: {max.message.bytes: 5}}
-- {kind: ClusterConfig, config: {log.retention.ms: 5000}}`, want: `update ClusterConfig log.retention.ms !
+- {kind: ClusterConfig, config: {log.retention.ms: 5s}}`, want: `update ClusterConfig log.retention.ms !!
 update Topic a max.message.bytes !!
 update Topic b iceberg.enable !!
 update Topic c delete.retention.ms

@@ -23,9 +23,10 @@ func ruleOf(kind manifest.Kind, key string) configrules.Rule {
 	return configrules.Rule{Key: key}
 }
 
-// risks says how op can delete or reject data, and whether it does so by a key that the input does not mention.
+// risks says how op can delete or reject data. It needs confirmation if it deletes some, or has any risk by a key that
+// the input does not mention.
 func (p *planner) risks(kind manifest.Kind, op AlterConfig, own Config, inherited configrules.Values,
-) (risks []string, implicit bool) {
+) (risks []string, confirm bool) {
 	before := configrules.Values{}
 	maps.Copy(before, inherited)
 	for key, s := range own {
@@ -50,9 +51,9 @@ func (p *planner) risks(kind manifest.Kind, op AlterConfig, own Config, inherite
 			risk.Text = key + " changes; " + strings.Join(rule.Hazards(), "; ")
 		}
 		risks = append(risks, risk.Text)
-		implicit = implicit || !stated
+		confirm = confirm || !stated || risk.Harm == configrules.Deletes
 	}
-	return risks, implicit
+	return risks, confirm
 }
 
 // declaredDefault returns the new cluster-wide default that this plan gives a topic setting, or nil.
