@@ -441,6 +441,28 @@ groups:
           description: >-
             'troupe cluster health' has the details. Next step: raise the node's open file limit (ulimit -Hn,
             LimitNOFILE) or the system's (fs.file-max)
+      - alert: TroupeSettingsDiffer
+        expr: troupe_condition{condition="settings-differ"} > 0
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Nodes have different values of a setting that belongs to the cluster
+            ({{ $labels.subject }}, reported by {{ $labels.instance }})
+          description: >-
+            'troupe cluster health' has the details. Next step: finish the rolling restart, or correct the settings;
+            meanwhile no node deletes what another keeps
+      - alert: TroupeDeletedUserHasACLs
+        expr: troupe_condition{condition="deleted-user-has-acls"} > 0
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            ACLs of a deleted user remain, and the next user with that name would get them
+            ({{ $labels.subject }}, reported by {{ $labels.instance }})
+          description: >-
+            'troupe cluster health' has the details. Next step: find them with 'troupe acl list' and 'troupe role list',
+            and remove them
       - alert: TroupeLeaderNotServing
         expr: troupe_condition{condition="leader-not-serving"} > 0
         for: 1m
@@ -461,8 +483,9 @@ groups:
             A leader cannot write to its disk
             ({{ $labels.subject }}, reported by {{ $labels.instance }})
           description: >-
-            'troupe cluster health' has the details. Next step: check free space, inodes (df -i), quotas and the open
-            file limit on the leader; the finding ends with the next successful write, or after 30 s without writes
+            'troupe cluster health' has the details. Next step: free space with 'troupe topic trim', or check inodes (df
+            -i), quotas and the open file limit on the leader; the finding ends with the next successful write, or after
+            30 s without writes
       - alert: TroupeWritesStalled
         expr: troupe_condition{condition="writes-stalled"} > 0
         for: 1m
@@ -494,8 +517,7 @@ groups:
             There are fewer replicas, voters or nodes than a failover or the settings need
             ({{ $labels.subject }}, reported by {{ $labels.instance }})
           description: >-
-            'troupe cluster health' has the details. Next step: add nodes, or: troupe topic reassign TOPIC --replication
-            N
+            'troupe cluster health' has the details. Next step: add nodes, or: troupe topic reassign --replication 3
       - alert: TroupeRackShared
         expr: troupe_condition{condition="rack-shared"} > 0
         for: 60m

@@ -25,7 +25,7 @@
 // The suite answers puts the same requests to troupe and to an Apache Kafka beside it, and compares the answers field by
 // field. -against kafka puts them to two of Apache Kafka, where nothing may differ: is the comparison itself right?
 //
-// -nodes N tests a cluster of so many nodes in place of one, whose topics have one replica as on one node. Clients are given the addresses of all, and
+// -nodes N tests a cluster of so many nodes in place of one. Clients are given the addresses of all, and
 // what passes on one node has to pass there: the lists are the same. Only answers has nothing to say of a cluster.
 //
 // Only loopback addresses are used; every process is started by this one and ended by it.
