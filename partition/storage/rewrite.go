@@ -19,6 +19,8 @@ type Segment struct {
 	Active     bool
 	// Largest is the largest timestamp and First that of the first batch, milliseconds, -1 if there is none; see Segments.
 	Largest, First int64
+	// Stored is when the cluster stored the last record of a rolled segment, or later; 0 without times.
+	Stored int64
 }
 
 // Segments lists the segments, oldest first. With times their timestamps are read, which may touch the disk; without they are -1.
@@ -33,6 +35,7 @@ func (v *View) Segments(times bool) ([]Segment, error) {
 			out[i] = Segment{Base: p.base, Next: p.next, Size: p.size, Active: !p.rolled, Largest: format.NoTimestamp, First: format.NoTimestamp}
 			if times && p.size > 0 && err == nil {
 				out[i].Largest, out[i].First, err = c.times(p)
+				out[i].Stored = p.storedBy()
 			}
 		}
 		if err == nil || !c.outdated(err) {

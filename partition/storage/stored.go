@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"math"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/record"
@@ -37,6 +38,18 @@ func (v *View) Age(span Span, now time.Time) time.Duration {
 		return 0
 	}
 	return max(0, now.Sub(entry.ModTime))
+}
+
+// storedBy returns when the cluster stored the records of a rolled segment, or a later time, in Unix milliseconds.
+func (p piece) storedBy() int64 {
+	if !p.rolled {
+		return math.MaxInt64
+	}
+	stored, err := p.statModified()
+	if err != nil { // as while its records are only in the tail
+		return math.MaxInt64
+	}
+	return stored.UnixMilli()
 }
 
 // backdate gives the file of a complete segment the time at which the cluster stored its records.

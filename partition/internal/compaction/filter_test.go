@@ -229,6 +229,15 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+func TestMinimumLagCountsFromWhenOldRecordsWereStored(t *testing.T) {
+	segments := segmentsOf(100, 100, 100)
+	segments[0].Stored, segments[1].Stored = 5000, 9500
+	bounds := Bounds{End: 30, Checkpoint: -1, LastStable: 30, HighWatermark: 30, Replaceable: 30}
+	if got := PlanOf(segments, bounds, &protocol.LogConfig{MinCompactionLag: time.Second}, 10000); got.Upper != 10 {
+		t.Errorf("compacts up to %d, want 10", got.Upper)
+	}
+}
+
 func TestGroups(t *testing.T) {
 	if got := fmt.Sprint(GroupsOf(segmentsOf(100, 50, 60, 300, 10, 10), 0, 45, 160)); got != "[{0 20} {20 30} {30 40} {40 50}]" {
 		t.Error(got)

@@ -56,7 +56,8 @@ func PlanOf(segments []storage.Segment, b Bounds, c *protocol.LogConfig, now int
 	p.Upper = p.FirstDirty
 	for _, s := range segments {
 		dirty := s.Next > p.FirstDirty
-		if s.Active || dirty && s.Next > limit || dirty && c.MinCompactionLag > 0 && s.Largest > now-c.MinCompactionLag.Milliseconds() {
+		young := c.MinCompactionLag > 0 && max(s.Largest, s.Stored) > now-c.MinCompactionLag.Milliseconds()
+		if s.Active || dirty && (s.Next > limit || young) {
 			break
 		}
 		if s.Base < p.FirstDirty {

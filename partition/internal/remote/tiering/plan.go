@@ -185,7 +185,8 @@ func (h *Head) CompactionEnd(c *protocol.LogConfig, now int64) (end int64, due b
 	var bytes, dirty int64
 	_, begin, limited := c.CompactionSchedule()
 	for _, e := range h.Extents {
-		young := c.MinCompactionLag > 0 && e.Dirty > 0 && e.MaxTimestamp > now-c.MinCompactionLag.Milliseconds()
+		newest := max(e.MaxTimestamp, e.Uploaded)
+		young := c.MinCompactionLag > 0 && e.Dirty > 0 && newest > now-c.MinCompactionLag.Milliseconds()
 		if young || e.Shared || e.IsLost() || e.IsBorrowed() && h.Restored.NoCopy {
 			break
 		}
