@@ -2,6 +2,7 @@ package controller
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -11,6 +12,33 @@ func hasCredential(img *image.Image, user string) bool {
 	_, sha256 := img.Scram(protocol.ScramSHA256, user)
 	_, sha512 := img.Scram(protocol.ScramSHA512, user)
 	return sha256 || sha512
+}
+
+// keepSuperUser refuses the deletions after which no super user would have a password. Nobody could administer the
+// cluster, and the next start could take it for a new one and restore the first password.
+func (d *decider) keepSuperUser(changes []protocol.ScramChange, faults map[string]protocol.Fault) {
+	rights := d.defaults().Rights
+	if rights == nil {
+		return
+	}
+	var records []image.Record
+	var deleted []string
+	for i, c := range changes {
+		if !faults[c.User].Failed() && rights.SuperUsers["User:"+c.User] {
+			records = append(records, scramRecord(&changes[i]))
+			deleted = append(deleted, c.User)
+		}
+	}
+	next, _ := d.img.Apply(d.img.MetadataOffset+1, records)
+	for principal := range rights.SuperUsers {
+		if user, ok := strings.CutPrefix(principal, "User:"); ok && hasCredential(next, user) {
+			return
+		}
+	}
+	for _, user := range deleted {
+		faults[user] = fault(protocol.PolicyViolation, "No super user with a password would be left: "+
+			"change its password instead, or first remove it from super.users.")
+	}
 }
 
 // withDeletedUsers appends to changes of credentials what follows for the users that they delete or create. A deleted

@@ -28,6 +28,7 @@ func (d *decider) alterScramCredentials(c *protocol.AlterScramCredentials) *prot
 			faults[change.User] = fault(protocol.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		}
 	}
+	d.keepSuperUser(c.Changes, faults)
 	for i := range c.Changes {
 		if change := &c.Changes[i]; !faults[change.User].Failed() {
 			d.add(scramRecord(change))
