@@ -224,18 +224,18 @@ func verdictOf(policy *acl.Policy, rules *acl.Rules, by acl.Client, w protocol.A
 	return Verdict{w.Operation.String(), ResourceText(w), v.Allowed, v.Why() + but}
 }
 
-// policyOf reads what the settings of a broker say about rights.
+// policyOf reads what the settings of the brokers say about rights. Where they differ, it allows what any of them does.
 func policyOf(ctx context.Context, c *Client) (acl.Policy, error) {
 	p := acl.Policy{SuperUsers: map[string]bool{}}
 	nodes, err := c.Admin.ListBrokers(ctx)
 	if err != nil || len(nodes) == 0 {
 		return p, err
 	}
-	described, err := c.Admin.DescribeBrokerConfigs(ctx, nodes[0].NodeID)
-	for _, r := range described {
+	described, err := c.Admin.DescribeBrokerConfigs(ctx, nodes.NodeIDs()...)
+	for i, r := range described {
 		err = errors.Join(err, r.Err)
 		for _, e := range r.Configs {
-			if e.Sensitive && (e.Key == "super.users" || e.Key == "allow.everyone.if.no.acl.found") {
+			if i == 0 && e.Sensitive && (e.Key == "super.users" || e.Key == "allow.everyone.if.no.acl.found") {
 				c.warn("the broker hides %s, so the result ignores it", e.Key)
 			}
 			switch e.Key {
@@ -244,7 +244,7 @@ func policyOf(ctx context.Context, c *Client) (acl.Policy, error) {
 					p.SuperUsers[strings.TrimSpace(user)] = true
 				}
 			case "allow.everyone.if.no.acl.found":
-				p.Open = strings.EqualFold(strings.TrimSpace(e.MaybeValue()), "true")
+				p.Open = p.Open || strings.EqualFold(strings.TrimSpace(e.MaybeValue()), "true")
 			}
 		}
 	}

@@ -31,6 +31,8 @@ type StopRisk struct {
 	Offline    []TopicPartition `json:"offline,omitempty" doc:"would have no in-sync replica"`
 	Unwritable []TopicPartition `json:"below_min_isr,omitempty" doc:"would reject acks=all"`
 	NoQuorum   bool             `json:"no_quorum,omitempty" doc:"the other voters would be no majority"`
+
+	needed int // the replication factor with which each of those partitions could spare a replica
 }
 
 // Without returns the risk of stopping a node.
@@ -45,7 +47,10 @@ func (a Availability) Without(node int32) (r StopRisk) {
 			r.Offline = append(r.Offline, at)
 		case left < min(a.MinISR[at.Topic], len(p.Replicas)-len(p.Adding)):
 			r.Unwritable = append(r.Unwritable, at)
+		default:
+			continue
 		}
+		r.needed = max(r.needed, a.MinISR[at.Topic]+1)
 	}
 	order := func(x, y TopicPartition) int { return ComparePartitions(x.Topic, x.Partition, y.Topic, y.Partition) }
 	slices.SortFunc(r.Offline, order)
@@ -78,7 +83,11 @@ func (r StopRisk) Remedy() string {
 	if len(r.Offline)+len(r.Unwritable) == 0 {
 		return wait + ", or run at least three nodes"
 	}
-	return wait + ", or give the topics more replicas than min.insync.replicas: troupe topic reassign --replication 3"
+	const more = ", or give the topics more replicas than min.insync.replicas: troupe topic reassign "
+	if r.needed > 3 {
+		return fmt.Sprint(wait, ", or lower min.insync.replicas", more, "TOPIC --replication ", r.needed)
+	}
+	return wait + more + "--replication 3"
 }
 
 // MinISRs returns min.insync.replicas by topic. With an error, it lacks some of the topics.

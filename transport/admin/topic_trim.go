@@ -134,6 +134,9 @@ func (r *Trim) trimmed(got kadm.DeleteRecordsResponses) {
 	case !ok:
 	case errors.Is(answer.Err, kerr.PolicyViolation):
 		r.Error = "the topic is compacted; only topics with cleanup.policy=delete can be trimmed"
+	case errors.Is(answer.Err, kerr.KafkaStorageError):
+		r.Error = "the broker cannot store the new start offset; if its disk has no free byte, delete a topic or " +
+			"lower its retention.bytes, which need no space"
 	case answer.Err != nil:
 		r.Error = answer.Err.Error()
 	default:

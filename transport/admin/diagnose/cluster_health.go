@@ -63,7 +63,7 @@ func (h *Report) nodes(s *survey) {
 
 func fenced(id int32, addr string) condition.Found {
 	f := condition.NodeFenced.OnNode(id, "is fenced: the controller receives no heartbeats from it ("+addr+")")
-	return f.WithNext(fmt.Sprintf("%s; if it will not return: troupe cluster decommission %d", f.Next, id))
+	return f.WithNext(fmt.Sprintf("%s; if it will not return: troupe cluster remove-node %d", f.Next, id))
 }
 
 // fencedNode is the finding about a node that is registered and not there.
