@@ -302,8 +302,7 @@ func unusable(answer any, f protocol.PartitionFault) {
 func (b *broker) takeEffect(c *change) {
 	b.published = c.image
 	values := controller.Values(b.published, b.cfg.Node, b.cfg.Static)
-	if b.settings == nil || !slices.Equal(values.Default, b.values.Default) ||
-		!slices.Equal(values.Dynamic, b.values.Dynamic) || !slices.Equal(values.Static, b.values.Static) {
+	if b.settings == nil || !values.Equal(b.values) {
 		settings, err := config.NewBroker(values)
 		invariant.Check(err == nil, "the settings of broker %d that fit cannot be read: %v", b.cfg.Node, err)
 		b.settings, b.values = settings, values
@@ -324,7 +323,7 @@ func (b *broker) takeEffect(c *change) {
 func (b *broker) reportUnfit(fitting config.Values) {
 	var keys []string
 	for _, e := range slices.Concat(b.published.DefaultBrokerConfig(), b.published.BrokerConfig(b.cfg.Node)) {
-		if !slices.Contains(fitting.Default, e) && !slices.Contains(fitting.Dynamic, e) {
+		if _, own := config.Find(fitting.Dynamic, e.Key); !own && !slices.Contains(fitting.Default, e) {
 			keys = append(keys, e.Key)
 		}
 	}

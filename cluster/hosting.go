@@ -36,9 +36,7 @@ func hosting(self protocol.NodeID, static []protocol.ConfigEntry, from, to *imag
 			h.reconfigured(t)
 		}
 	}
-	if slices.Contains(d.BrokerConfigs, "") || slices.Contains(d.BrokerConfigs, image.BrokerResource(self)) ||
-		slices.Contains(d.BrokerConfigs, image.AgreedResource) ||
-		slices.ContainsFunc(d.BrokerConfigs, image.IsProfile) ||
+	if !h.old.Equal(h.now) || slices.Contains(d.BrokerConfigs, image.AgreedResource) ||
 		slices.Contains(d.BrokerConfigs, image.SecretTopicsResource) {
 		to.EachTopic(func(t *image.Topic) bool { h.reconfigured(t); return true })
 	}

@@ -56,8 +56,9 @@ var (
 	})
 	SettingsDiffer = define(Condition{
 		Name: "settings-differ", Check: "settings", Severity: Advice, Subject: Cluster,
-		Means:  "Nodes have different values of a setting that belongs to the cluster",
-		Next:   "finish the rolling restart, or correct the settings; meanwhile no node deletes what another keeps",
+		Means: "Nodes have different values of a setting that belongs to the cluster",
+		Next: "finish the rolling restart, or correct the settings; meanwhile no node deletes what another keeps, " +
+			"and each applies its own access settings",
 		Alerts: []string{"TroupeSettingsDiffer"}, Delay: time.Hour,
 	})
 	DeletedUserHasACLs = define(Condition{

@@ -147,30 +147,72 @@ func Differences(dynamic []protocol.ConfigEntry, profiles ...Profile) (keys []st
 	return keys
 }
 
-// Dropped returns the settings that kept clients out in an earlier profile of a node, and that p does not mention.
-func (p Profile) Dropped(earlier Profile) (dropped []protocol.ConfigEntry) {
-	for _, e := range earlier {
+// Unguarded returns the settings that kept clients out in an earlier profile of a node, and that p does not mention.
+func (p Profile) Unguarded(earlier Profile) []protocol.ConfigEntry {
+	return slices.DeleteFunc(p.dropped(earlier), func(e protocol.ConfigEntry) bool {
 		k, known := BrokerKey(e.Key)
-		if _, set := Find(p, e.Key); !known || set || sharedKeys[k.Name] != guarding || p.Value(e.Key) == e.Value {
-			continue
-		}
 		listener, _, ofListener := cutListener(e.Key)
-		if !ofListener || strings.Contains(","+p.Value("listeners"), ","+strings.ToUpper(listener)+":") {
-			dropped = append(dropped, e)
+		closed := ofListener && !strings.Contains(","+p.Value("listeners"), ","+strings.ToUpper(listener)+":")
+		return !known || sharedKeys[k.Name] != guarding || closed
+	})
+}
+
+// Unkept returns the settings that kept data in an earlier profile of a node, that p does not mention, and for which no
+// cluster-wide dynamic setting and none of the other profiles stands in.
+func (p Profile) Unkept(earlier Profile, dynamic []protocol.ConfigEntry, others []Profile) []protocol.ConfigEntry {
+	now := Values{Static: Safest(p, others)}
+	return slices.DeleteFunc(p.dropped(earlier), func(e protocol.ConfigEntry) bool {
+		rule := sharedKeys[e.Key]
+		if _, overridden := Find(dynamic, e.Key); overridden || rule < largest {
+			return true
+		}
+		value := now.canonical(e.Key)
+		return rule.safer(value, e.Value) == value
+	})
+}
+
+// dropped returns the entries of an earlier profile that have another value because p lacks them.
+func (p Profile) dropped(earlier Profile) []protocol.ConfigEntry {
+	return slices.DeleteFunc(slices.Clone(earlier), func(e protocol.ConfigEntry) bool {
+		_, set := Find(p, e.Key)
+		return set || p.Value(e.Key) == e.Value
+	})
+}
+
+// Under returns the values that a node has with its dynamic settings: the cluster's, and its own.
+func (p Profile) Under(defaults, own []protocol.ConfigEntry) Profile {
+	values := Values{Static: p, Default: defaults, Dynamic: own}
+	out := slices.Clone(p)
+	for _, e := range slices.Concat(defaults, own) {
+		if IsShared(e) {
+			out = append(out, protocol.ConfigEntry{Key: e.Key, Value: values.canonical(e.Key)})
 		}
 	}
-	return dropped
+	return Sort(out)
 }
+
+// IsShared reports whether a dynamic setting is a shared one.
+func IsShared(e protocol.ConfigEntry) bool { return sharedKeys[e.Key] != 0 }
 
 // Safest returns static settings by which a node deletes nothing that a node with one of the profiles would keep.
 func Safest(static []protocol.ConfigEntry, profiles []Profile) []protocol.ConfigEntry {
 	own := Values{Static: static}
+	return own.withSafest(static, profiles)
+}
+
+// SafestDynamic is Safest for profiles with dynamic settings. It returns what replaces v.Dynamic.
+func (v Values) SafestDynamic(profiles []Profile) []protocol.ConfigEntry {
+	return v.withSafest(v.Dynamic, profiles)
+}
+
+// withSafest adds to one layer of v the values of the profiles that keep more.
+func (v *Values) withSafest(layer []protocol.ConfigEntry, profiles []Profile) []protocol.ConfigEntry {
 	var safer []protocol.ConfigEntry
 	for key, rule := range sharedKeys { // in any order: the result is sorted
 		if rule < largest {
 			continue
 		}
-		configured := own.canonical(key)
+		configured := v.canonical(key)
 		safest := configured
 		for _, p := range profiles {
 			safest = rule.safer(safest, p.Value(key))
@@ -180,9 +222,9 @@ func Safest(static []protocol.ConfigEntry, profiles []Profile) []protocol.Config
 		}
 	}
 	if len(safer) == 0 {
-		return static
+		return layer
 	}
-	return Sort(slices.Concat(static, safer))
+	return Sort(slices.Concat(layer, safer))
 }
 
 // safer chooses between canonical values.

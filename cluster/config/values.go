@@ -52,6 +52,12 @@ func (v Values) Fitting() Values {
 	return out
 }
 
+// Equal reports whether each source has the same settings.
+func (v Values) Equal(other Values) bool {
+	return slices.Equal(v.Static, other.Static) && slices.Equal(v.Default, other.Default) &&
+		slices.Equal(v.Dynamic, other.Dynamic)
+}
+
 func (v Values) fits() bool {
 	_, err := NewBroker(v)
 	return err == nil

@@ -68,6 +68,11 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 			return nil, f
 		}
 	}
+	if replace {
+		if f := d.checkOmitted(r, has, will); f.Failed() {
+			return nil, f
+		}
+	}
 	if r.Type == protocol.ResourceTopic {
 		return d.alterTopic(r, will)
 	}

@@ -159,8 +159,11 @@ func (d *decider) add(records ...image.Record) { d.records = append(d.records, r
 
 // Values are the settings in force on a node: its own (static) under those of the cluster and of the node that img has, as far as they fit.
 func Values(img *image.Image, node protocol.NodeID, static []protocol.ConfigEntry) config.Values {
-	static = Static(img, static)
-	return config.Values{Static: static, Default: img.DefaultBrokerConfig(), Dynamic: img.BrokerConfig(node)}.Fitting()
+	v := config.Values{Static: Static(img, static), Default: img.DefaultBrokerConfig(), Dynamic: img.BrokerConfig(node)}
+	if members := profilesInForce(img); members != nil {
+		v.Dynamic = v.SafestDynamic(members)
+	}
+	return v.Fitting()
 }
 
 func (d *decider) values() config.Values { return Values(d.img, d.now.Self, d.now.Static) }

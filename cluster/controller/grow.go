@@ -26,6 +26,21 @@ func wanted(t *image.Topic, b *config.Broker) int {
 	return 0
 }
 
+// Growing counts the partitions that are to gain replicas by themselves on the nodes that run now, and do not have them
+// in sync yet.
+func Growing(img *image.Image, b *config.Broker) (partitions int) {
+	nodes := len(img.Open(img.LiveNodes()))
+	for t := range img.EachTopic {
+		factor := min(wanted(t, b), nodes)
+		for _, p := range t.EachPartition {
+			if len(p.Replicas)-len(p.Adding()) < factor {
+				partitions++
+			}
+		}
+	}
+	return partitions
+}
+
 // Grow gives partitions more replicas that have fewer than wanted, now that there are nodes for them: a few at a time, those whose replicas are all live.
 // It is to be asked again when the image has changed.
 func Grow(img *image.Image, now Now) []image.Record {

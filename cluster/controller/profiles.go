@@ -24,6 +24,20 @@ func profiles(img *image.Image, except protocol.NodeID) (all []config.Profile, n
 	return all, nodes
 }
 
+// profilesInForce returns the profiles of all nodes with their dynamic settings; nil if no node has a shared one of
+// its own, since those of the cluster make no nodes differ.
+func profilesInForce(img *image.Image) []config.Profile {
+	overrides := func(n *image.Node) bool { return slices.ContainsFunc(img.BrokerConfig(n.ID), config.IsShared) }
+	if !slices.ContainsFunc(img.Nodes(), overrides) {
+		return nil
+	}
+	all, nodes := profiles(img, protocol.NoNode)
+	for i, p := range all {
+		all[i] = p.Under(img.DefaultBrokerConfig(), img.BrokerConfig(nodes[i]))
+	}
+	return all
+}
+
 func noteProfile(img *image.Image, node protocol.NodeID, p config.Profile) []image.Record {
 	resource := image.ProfileResource(node)
 	return replaceConfig(resource, img.Notes(resource), p)
@@ -35,10 +49,12 @@ func CheckSettings(img *image.Image, r *protocol.Registration) protocol.Fault {
 	others, _ := profiles(img, r.Node)
 	own := config.Profile(r.Profile)
 	switch {
-	case len(own) == 0 || len(others) == 0 || registered && before.Incarnation == r.Incarnation:
+	case len(own) == 0 || registered && before.Incarnation == r.Incarnation:
 		return protocol.Fault{}
 	case registered && hasItsData(before, r):
-		return checkRestarted(own, img.Notes(image.ProfileResource(r.Node)), others)
+		return checkRestarted(img, own, img.Notes(image.ProfileResource(r.Node)), others)
+	case len(others) == 0:
+		return protocol.Fault{}
 	}
 	var conflicts []string
 	for _, key := range config.Differences(img.DefaultBrokerConfig(), append(others, own)...) {
@@ -54,13 +70,16 @@ func CheckSettings(img *image.Image, r *protocol.Registration) protocol.Fault {
 		": a new node needs the cluster's values; to change them, restart the members with the new ones first")
 }
 
-// checkRestarted refuses a member that has lost a line which still keeps clients out of other nodes.
-func checkRestarted(own, earlier config.Profile, others []config.Profile) protocol.Fault {
+// checkRestarted refuses a member that has lost a line of its settings, if that would let more clients in or delete
+// data. A line that the other members have given up may go.
+func checkRestarted(img *image.Image, own, earlier config.Profile, others []config.Profile) protocol.Fault {
+	unguarded := slices.DeleteFunc(own.Unguarded(earlier), func(e protocol.ConfigEntry) bool {
+		has := func(p config.Profile) bool { return p.Value(e.Key) == e.Value }
+		return len(others) > 0 && !slices.ContainsFunc(others, has)
+	})
 	var lost []string
-	for _, e := range own.Dropped(earlier) {
-		if slices.ContainsFunc(others, func(p config.Profile) bool { return p.Value(e.Key) == e.Value }) {
-			lost = append(lost, fmt.Sprintf("%s is not set here and %q in the cluster", e.Key, e.Value))
-		}
+	for _, e := range slices.Concat(unguarded, own.Unkept(earlier, img.DefaultBrokerConfig(), others)) {
+		lost = append(lost, fmt.Sprintf("%s was %q and is now missing", e.Key, e.Value))
 	}
 	if len(lost) == 0 {
 		return protocol.Fault{}
@@ -71,8 +90,16 @@ func checkRestarted(own, earlier config.Profile, others []config.Profile) protoc
 
 // DifferingSettings describes each shared setting in which the registered nodes differ.
 func DifferingSettings(img *image.Image) (descriptions []string) {
-	all, nodes := profiles(img, protocol.NoNode)
-	for _, key := range config.Differences(img.DefaultBrokerConfig(), all...) {
+	static, nodes := profiles(img, protocol.NoNode)
+	inForce := profilesInForce(img)
+	overridden := config.Differences(nil, inForce...)
+	keys := slices.Concat(overridden, config.Differences(img.DefaultBrokerConfig(), static...))
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		all := static
+		if slices.Contains(overridden, key) {
+			all = inForce
+		}
 		var values, parts []string
 		having := map[string][]string{}
 		for i, p := range all {

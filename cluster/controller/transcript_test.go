@@ -63,15 +63,24 @@ func (s *stage) run(command string) {
 			fmt.Fprintf(&s.out, "  %s\n", text)
 		}
 		for _, key := range strings.Fields(rest) {
-			value := config.ProfileOf(Static(s.img, s.now.Static)).Value(key)
+			v := Values(s.img, s.now.Self, s.now.Static)
+			value := config.ProfileOf(v.Static).Under(v.Default, v.Dynamic).Value(key)
 			fmt.Fprintf(&s.out, "  in force here: %s=%s\n", key, value)
 		}
+		return
+	case "growing":
+		b, _ := config.NewBroker(Values(s.img, s.now.Self, s.now.Static))
+		fmt.Fprintf(&s.out, "  %d\n", Growing(s.img, b))
 		return
 	case "alive": // the brokers that were heard of just now
 		s.now.Alive = func(n protocol.NodeID) bool { return slices.Contains(strings.Fields(rest), fmt.Sprint(n)) }
 		return
 	case "join":
 		r := registration(strings.Fields(rest))
+		if f := CheckSettings(s.img, &r); f.Failed() {
+			fmt.Fprintf(&s.out, "  %s\n", f.Reason)
+			return
+		}
 		s.fold(Lead(s.img, s.now, "the-cluster", &r))
 		return
 	case "fence", "shutdown", "admit": // of one or more brokers, as the controller does by itself

@@ -1,8 +1,6 @@
 package image
 
 import (
-	"strings"
-
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -17,6 +15,3 @@ const (
 
 // ProfileResource names the notes with a node's config.Profile. A node of an earlier release has none.
 func ProfileResource(id protocol.NodeID) string { return profilePrefix + BrokerResource(id) }
-
-// IsProfile reports whether a broker resource is a ProfileResource.
-func IsProfile(resource string) bool { return strings.HasPrefix(resource, profilePrefix) }

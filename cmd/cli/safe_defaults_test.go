@@ -62,6 +62,8 @@ func TestThreeNodesKeepThreeCopiesAndSayWhichStopIsSafe(t *testing.T) {
 	awaitOutput(t, addr, "cluster health", 0, "topic reassign --replication 3")
 	expectOutput(t, addr, "topic reassign --replication 3", 0)
 	awaitOutput(t, addr, "cluster maintenance 2 --dry-run", 0)
+	expectOutput(t, addr, "topic create strict -c min.insync.replicas=3", 0)
+	expectOutput(t, addr, "cluster maintenance 2", shell.ExitUnhealthy, "lower min.insync.replicas", "--replication 4")
 	stops[2]()
 	awaitOutput(t, addr, "cluster maintenance 2 --dry-run", shell.ExitUnhealthy, "kept", "no majority")
 }
@@ -96,6 +98,45 @@ func TestANewcomerGetsAFreeIDAndNeedsTheSettingsOfTheCluster(t *testing.T) {
 	if ids[0] != "2" || ids[1] != "2" {
 		t.Errorf("the cluster has %v nodes", ids)
 	}
+}
+
+func TestHealthWaitsUntilTopicsHaveGainedTheirReplicas(t *testing.T) {
+	t.Parallel()
+	first, peer := testkit.Address(t), testkit.Address(t)
+	start := func(listener, peers string, more ...string) {
+		s, _ := startServer(t, append([]string{
+			"start", "--set", "listeners=PLAINTEXT://" + listener, "--set", "peer.listeners=" + peers,
+			"--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--join", peer,
+		}, more...)...)
+		s.waitFor(t, `"ready"`)
+	}
+	start(first, peer, "--bootstrap-expect=1")
+	expectOutput(t, first, "topic create t -p 100", 0)
+	start(testkit.Address(t), testkit.Address(t))
+	expectOutput(t, first, "cluster health --wait 2m", 0)
+	if out, _, _ := execute(t, first, "topic reassign"); strings.Contains(out, "\nt ") {
+		t.Errorf("healthy during\n%s", out)
+	}
+	if out, _, _ := execute(t, first, "cluster health"); strings.Contains(out, "replication factor 1") {
+		t.Errorf("healthy with\n%s", out)
+	}
+}
+
+func TestABrokerThatHasLostItsRetentionDoesNotStart(t *testing.T) {
+	t.Parallel()
+	start := []string{
+		"start", "--set", "listeners=PLAINTEXT://" + testkit.Address(t), "--set", "log.dirs=" + t.TempDir(),
+		"--set", "http.listener=",
+	}
+	s, stop := startServer(t, append(start, "--set=log.retention.ms=-1")...)
+	s.waitFor(t, `"ready"`)
+	stop()
+	_, errs, code := new(session).run("", start)
+	if code == 0 || !strings.Contains(errs, `log.retention.ms was "-1" and is now missing`) {
+		t.Errorf("exit %d: %s", code, errs)
+	}
+	s, _ = startServer(t, append(start, "--set=log.retention.ms=7d")...)
+	s.waitFor(t, `"ready"`)
 }
 
 func TestADeletedUserLosesItsConnectionsAndItsACLs(t *testing.T) {

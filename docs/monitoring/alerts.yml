@@ -451,7 +451,7 @@ groups:
             ({{ $labels.subject }}, reported by {{ $labels.instance }})
           description: >-
             'troupe cluster health' has the details. Next step: finish the rolling restart, or correct the settings;
-            meanwhile no node deletes what another keeps
+            meanwhile no node deletes what another keeps, and each applies its own access settings
       - alert: TroupeDeletedUserHasACLs
         expr: troupe_condition{condition="deleted-user-has-acls"} > 0
         for: 60m

@@ -10,7 +10,10 @@ import (
 )
 
 // drifts are settings with which a node would delete the records that the operator expects.
-var drifts = []string{"log.retention.ms=1", "log.retention.bytes=1", "log.cleanup.policy=compact"}
+var drifts = []struct{ key, value, usual string }{
+	{"log.retention.ms", "1", "604800000"}, {"log.retention.bytes", "1", "-1"},
+	{"log.cleanup.policy", "compact", "delete"},
+}
 
 // driftedSettings checks that no node's own settings file deletes what the cluster keeps.
 func driftedSettings(seed uint64, trace io.Writer) *Result {
@@ -22,7 +25,8 @@ func driftedSettings(seed uint64, trace io.Writer) *Result {
 // drift starts a node with a drifted setting: as a member, which must run, or with an empty disk, which must not.
 func (o *operator) drift() {
 	n := o.nodes[0]
-	key, value, _ := strings.Cut(drifts[o.draw.IntN(len(drifts))], "=")
+	drift := drifts[o.draw.IntN(len(drifts))]
+	key, value := drift.key, drift.value
 	o.stopAtLeast(n)
 	o.note("%s=%s on %d", key, value, n.id)
 	n.overrides[key] = value
@@ -36,7 +40,7 @@ func (o *operator) drift() {
 		o.awaitRecovery()
 		o.stopAtLeast(n)
 	}
-	delete(n.overrides, key)
+	n.overrides[key] = drift.usual
 	o.startAll()
 }
 

@@ -102,7 +102,9 @@ func stillSecure(settings *config.Broker) error {
 	if _, err := os.Stat(filepath.Join(dir, brokerFile)); err != nil || settings.Rights != nil {
 		return nil
 	}
-	return problem.Usage("troupe start --secure; to turn security off, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it, ACLs and the audit trail would be off")
+	return problem.Usage("troupe start --secure; to turn security off, remove "+filepath.Join(dir, brokerFile)+
+		" and set authorizer.class.name=",
+		"this broker was started with --secure before: without it, ACLs and the audit trail would be off")
 }
 
 // closed refuses listeners by which others get in without saying who they are.

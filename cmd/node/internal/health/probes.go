@@ -53,7 +53,7 @@ func newProbes(s *Sources, offsets *offsetWatch, events *eventWatch, leaders *le
 		{what: "object store", run: s.objectStore},
 		{what: "trace exporter", run: s.tracing},
 		{what: "Connect worker", run: s.services},
-		{what: "settings and users", run: s.clusterWide},
+		{what: "metadata", run: s.clusterWide},
 		{what: "limits", run: s.sharedLimits},
 		{what: "consumer lag", run: s.laggingGroups, reuse: 30 * time.Second},
 

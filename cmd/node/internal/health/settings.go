@@ -2,12 +2,13 @@ package health
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/troupe-broker/troupe/cluster/condition"
 	"github.com/troupe-broker/troupe/cluster/controller"
 )
 
-// clusterWide finds what the metadata says of settings and users. Only the active controller reports it.
+// clusterWide finds what the metadata says of settings, users and new replicas. Only the active controller reports it.
 func (s *Sources) clusterWide(context.Context) (out []condition.Found) {
 	img := s.Cluster.Image()
 	if img.ControllerID != s.NodeID {
@@ -15,6 +16,10 @@ func (s *Sources) clusterWide(context.Context) (out []condition.Found) {
 	}
 	for _, difference := range controller.DifferingSettings(img) {
 		out = append(out, condition.SettingsDiffer.On("", difference))
+	}
+	if growing := controller.Growing(img, s.Host.Images.Broker()); growing > 0 {
+		f := condition.UnderReplicated.On("", fmt.Sprint("partitions that are still gaining replicas: ", growing))
+		out = append(out, f.WithNext("wait, and stop no node meanwhile; 'troupe topic reassign' shows the progress"))
 	}
 	for _, user := range controller.DeletedUsersWithACLs(img) {
 		out = append(out, condition.DeletedUserHasACLs.On(user, "the deleted user "+user+" still has ACLs"))
