@@ -58,12 +58,12 @@ var (
 		Name: "settings-differ", Check: "settings", Severity: Advice, Subject: Cluster,
 		Means: "Nodes have different values of a setting that belongs to the cluster",
 		Next: "finish the rolling restart, or correct the settings; meanwhile no node deletes what another keeps, " +
-			"and each applies its own access settings",
+			"but each applies its other settings",
 		Alerts: []string{"TroupeSettingsDiffer"}, Delay: time.Hour,
 	})
 	DeletedUserHasACLs = define(Condition{
 		Name: "deleted-user-has-acls", Check: "users", Severity: Advice, Subject: Client,
-		Means:  "ACLs of a deleted user remain, and the next user with that name would get them",
+		Means:  "ACLs of a deleted user remain, and apply to the next user with that name",
 		Next:   "find them with 'troupe acl list' and 'troupe role list', and remove them",
 		Alerts: []string{"TroupeDeletedUserHasACLs"}, Delay: time.Hour,
 	})

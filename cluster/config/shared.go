@@ -27,7 +27,7 @@ const (
 	anyFalse
 )
 
-// sharedKeys decide how long data lives, who may read it, or how clients reach it.
+// sharedKeys decide which data is stored and how long, who may read it, or how clients reach it.
 var sharedKeys = map[string]sharing{
 	"default.replication.factor": unanimous, "log.durability": unanimous, "min.insync.replicas": unanimous,
 	"unclean.leader.election.enable": unanimous,
@@ -36,7 +36,7 @@ var sharedKeys = map[string]sharing{
 	"log.cleaner.min.compaction.lag.ms": largest, "log.cleaner.max.compaction.lag.ms": largest,
 	"offsets.retention.minutes": largest, "transactional.id.expiration.ms": largest,
 	"producer.id.expiration.ms": largest, "backup.retention.ms": largest,
-	"log.cleanup.policy": fewest, "delete.topic.enable": anyFalse,
+	"log.cleanup.policy": fewest, "delete.topic.enable": anyFalse, "log.cleaner.enable": anyFalse,
 
 	"authorizer.class.name": guarding, "ssl.client.auth": guarding, "ssl.principal.mapping.rules": guarding,
 	"sasl.kerberos.principal.to.local.rules": guarding, "sasl.oauthbearer.expected.audience": guarding,
@@ -46,6 +46,9 @@ var sharedKeys = map[string]sharing{
 	"super.users": eachOwn, "allow.everyone.if.no.acl.found": eachOwn, "protected.mode": eachOwn,
 	"sasl.enabled.mechanisms": eachOwn, "sasl.oauthbearer.jwks.endpoint.url": eachOwn,
 	"listeners": eachOwn, "native.clients.enable": eachOwn,
+
+	"log.message.timestamp.type": eachOwn, "log.message.timestamp.before.max.ms": eachOwn,
+	"log.message.timestamp.after.max.ms": eachOwn, "message.max.bytes": eachOwn,
 }
 
 // Shared reports whether the setting belongs to the cluster: a node with another static value cannot join.

@@ -25,7 +25,7 @@ var topicKeys = []Key{
 	{Name: "schema.registry.read.only", Type: Boolean, Default: "false", Enforced: true,
 		Doc: "Whether the built-in schema registry refuses changes; a mirror sets it on _schemas until its promotion."},
 	{Name: "retention.ms", Type: Long, Default: week, Valid: atLeast(-1), Synonyms: []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours"}, Enforced: true,
-		Doc: "Minimum retention time of a record under the delete policy, in milliseconds from its timestamp; -1 is no limit."},
+		Doc: "Minimum retention time of a record under the delete policy, in milliseconds from when it was stored; -1 is no limit."},
 	{Name: "retention.bytes", Type: Long, Default: "-1", Synonyms: []string{"log.retention.bytes"}, Enforced: true,
 		Doc: "Bytes a partition may reach before its oldest segments are removed under the delete policy; -1 is no limit."},
 	{Name: "segment.bytes", Type: Int, Default: gib, Valid: atLeast(mib), Synonyms: []string{"log.segment.bytes"}, Enforced: true,

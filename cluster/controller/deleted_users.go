@@ -43,15 +43,20 @@ func (d *decider) keepSuperUser(changes []protocol.ScramChange, faults map[strin
 
 // withDeletedUsers appends to changes of credentials what follows for the users that they delete or create. A deleted
 // user's delegation tokens go, since they would still authenticate it. Its ACLs stay, because Kafka's tools replace a
-// credential by deleting it first, but they are noted for the health check.
+// credential by deleting it first. They are noted for the health check until the next user has its password set again.
 func withDeletedUsers(img *image.Image, records []image.Record) []image.Record {
 	next, delta := img.Apply(img.MetadataOffset+1, records)
 	deleted := map[string]bool{} // by principal
 	for _, user := range delta.Users {
-		if hasCredential(next, user) {
-			records = append(records, removeNote(img, image.DeletedUsersResource, user)...)
-		} else {
+		if !hasCredential(next, user) {
 			deleted["User:"+user] = true
+		}
+	}
+	for _, r := range slices.Clone(records) {
+		if set, ok := r.(*image.ScramCredentialSet); ok {
+			if _, again := img.Scram(set.Mechanism, set.User); again {
+				records = append(records, removeNote(img, image.DeletedUsersResource, set.User)...)
+			}
 		}
 	}
 	if len(deleted) == 0 {
@@ -72,7 +77,7 @@ func withDeletedUsers(img *image.Image, records []image.Record) []image.Record {
 		}
 	}
 	outdated := slices.DeleteFunc(slices.Clone(noted), func(e protocol.ConfigEntry) bool {
-		return granted["User:"+e.Key] > 0 || slices.Contains(delta.Users, e.Key)
+		return granted["User:"+e.Key] > 0 || slices.Contains(delta.Users, e.Key) && hasCredential(next, e.Key)
 	})
 	return append(records, replaceConfig(image.DeletedUsersResource, outdated, notes)...)
 }
@@ -88,7 +93,7 @@ func grants(img *image.Image) map[string]int {
 	return counts
 }
 
-// DeletedUsersWithACLs returns the deleted SCRAM users whose permissions the next user of the same name would get.
+// DeletedUsersWithACLs returns the deleted SCRAM users whose permissions a user of the same name has, or would get.
 func DeletedUsersWithACLs(img *image.Image) (users []string) {
 	noted := img.Notes(image.DeletedUsersResource)
 	if len(noted) == 0 {
@@ -96,7 +101,7 @@ func DeletedUsersWithACLs(img *image.Image) (users []string) {
 	}
 	granted := grants(img)
 	for _, e := range noted {
-		if granted["User:"+e.Key] > 0 && !hasCredential(img, e.Key) {
+		if granted["User:"+e.Key] > 0 {
 			users = append(users, e.Key)
 		}
 	}

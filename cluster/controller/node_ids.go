@@ -23,7 +23,7 @@ func checkNodeID(img *image.Image, r *protocol.Registration) protocol.Fault {
 		return protocol.Fault{}
 	}
 	return fault(protocol.InvalidRequest, fmt.Sprintf("node.id %d belongs to the node at %s, which has other "+
-		"data: empty the log directories here and leave node.id out; to replace that node for good, first run "+
+		"data: a new node needs new log directories and no node.id; to take that node's place, stop it and run "+
 		"'troupe cluster remove-node %d'", r.Node, before.Peer, r.Node))
 }
 

@@ -77,15 +77,16 @@ func checkRestarted(img *image.Image, own, earlier config.Profile, others []conf
 		has := func(p config.Profile) bool { return p.Value(e.Key) == e.Value }
 		return len(others) > 0 && !slices.ContainsFunc(others, has)
 	})
-	var lost []string
+	var lost, explicit []string
 	for _, e := range slices.Concat(unguarded, own.Unkept(earlier, img.DefaultBrokerConfig(), others)) {
 		lost = append(lost, fmt.Sprintf("%s was %q and is now missing", e.Key, e.Value))
+		explicit = append(explicit, e.Key+"="+own.Value(e.Key))
 	}
 	if len(lost) == 0 {
 		return protocol.Fault{}
 	}
 	return fault(protocol.InvalidConfig, strings.Join(lost, "; ")+
-		": add the setting again; to change it, set the new value explicitly, even an empty one")
+		": add the setting again; if the change is intended, set "+strings.Join(explicit, " and "))
 }
 
 // DifferingSettings describes each shared setting in which the registered nodes differ.

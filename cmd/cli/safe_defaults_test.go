@@ -184,4 +184,9 @@ func TestTheACLsOfADeletedUserDoNotPassToTheNext(t *testing.T) {
 	expectOutput(t, addr, "user delete bob --mechanism SCRAM-SHA-256 --yes", 0) // as Kafka's tools do
 	awaitOutput(t, addr, "cluster health", 0, "the deleted user bob still has ACLs")
 	expectOutput(t, addr, "user create bob", 0, "ACL")
+	awaitOutput(t, addr, "cluster health", 0, "the new user bob has the ACLs of a deleted one")
+	expectOutput(t, addr, "user create bob --replace", 0)
+	if out, _, _ := execute(t, addr, "cluster health"); strings.Contains(out, "bob") {
+		t.Errorf("health is\n%s", out)
+	}
 }

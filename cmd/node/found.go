@@ -48,7 +48,7 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 		return func() {}
 	}
 	f := &founder{expect: p.Expect, rand: e.Rand, done: done, known: map[protocol.NodeID]peer.Identity{}, wait: wait{log: c.Logger, trouble: map[string]trouble{}}}
-	f.newID = c.newClusterID(e.Rand)
+	f.newID, f.listed = c.newClusterID(e.Rand), len(p.Join)
 	f.voters, _ = config.ParseVoters(c.Settings.String("controller.quorum.voters")) // validated
 	f.self = peer.Identity{Node: c.Settings.NodeID, Directory: NewID(e.Rand), Incarnation: newIncarnation(e.Rand), Reached: p.Reached}
 	if !c.Settings.NamesID() {
@@ -118,6 +118,7 @@ type founder struct {
 	reservation  reservation // its members are nil if the node has a node.id
 	joining      string      // the cluster that was asked for an ID
 	duplicateFor time.Duration
+	listed       int // addresses in peer.join
 }
 
 type foundAgain struct{}
@@ -216,9 +217,18 @@ func (f *founder) answered(id uint64, promised bool) {
 func (f *founder) judge() {
 	switch {
 	case f.granted >= f.expect:
+		f.warnOfMinority()
 		f.end(Cluster{ID: cmp.Or(f.newID, NewID(f.rand))})
 	case len(f.asked) == 0:
 		f.until = 0
+	}
+}
+
+// warnOfMinority says that the nodes which were not waited for may be a cluster already.
+func (f *founder) warnOfMinority() {
+	if f.wait.log != nil && f.done != nil && 2*f.expect <= f.listed {
+		f.wait.log.Warn("forming a new cluster without most nodes of peer.join, which may have one already",
+			"next", "remove peer.bootstrap.expect once the cluster exists, or set it to the number of nodes")
 	}
 }
 

@@ -41,7 +41,11 @@ func (n *Node) awaitReady(ctx context.Context, ready <-chan struct{}) error {
 // sayNotReady tells which nodes the metadata may wait for: most of those that vote on it must be there.
 func (n *Node) sayNotReady() {
 	if n.links == nil {
-		n.log.Info(errNotReady.Error())
+		var next []any
+		if len(lastAddresses(n.metadata.fs)) > 0 {
+			next = []any{"next", "this node has been in a cluster: if the others still exist, set peer.listeners again"}
+		}
+		n.log.Info(errNotReady.Error(), next...)
 		return
 	}
 	if err := n.checkBootstrap(); err != nil {

@@ -451,14 +451,14 @@ groups:
             ({{ $labels.subject }}, reported by {{ $labels.instance }})
           description: >-
             'troupe cluster health' has the details. Next step: finish the rolling restart, or correct the settings;
-            meanwhile no node deletes what another keeps, and each applies its own access settings
+            meanwhile no node deletes what another keeps, but each applies its other settings
       - alert: TroupeDeletedUserHasACLs
         expr: troupe_condition{condition="deleted-user-has-acls"} > 0
         for: 60m
         labels: {severity: warning}
         annotations:
           summary: >-
-            ACLs of a deleted user remain, and the next user with that name would get them
+            ACLs of a deleted user remain, and apply to the next user with that name
             ({{ $labels.subject }}, reported by {{ $labels.instance }})
           description: >-
             'troupe cluster health' has the details. Next step: find them with 'troupe acl list' and 'troupe role list',

@@ -86,9 +86,10 @@ func (s *survey) findGone(ctx context.Context) {
 	s.unreachable, s.gone, s.isolated = map[int32]error{}, nil, nil
 	for _, n := range s.cluster.Nodes {
 		_, err := tries[n.ID].wait()
+		successor := func(m admin.Node) bool { return m.Address == n.Address && m.State != admin.NodeFenced }
 		if n.State != admin.NodeFenced {
 			s.unreachable[n.ID] = err
-		} else if err == nil {
+		} else if err == nil && !slices.ContainsFunc(s.cluster.Nodes, successor) {
 			s.isolated = append(s.isolated, n.ID)
 		}
 		if n.State == admin.NodeUnreachable {

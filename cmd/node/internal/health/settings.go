@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-broker/troupe/cluster/condition"
 	"github.com/troupe-broker/troupe/cluster/controller"
@@ -22,7 +23,12 @@ func (s *Sources) clusterWide(context.Context) (out []condition.Found) {
 		out = append(out, f.WithNext("wait, and stop no node meanwhile; 'troupe topic reassign' shows the progress"))
 	}
 	for _, user := range controller.DeletedUsersWithACLs(img) {
-		out = append(out, condition.DeletedUserHasACLs.On(user, "the deleted user "+user+" still has ACLs"))
+		f := condition.DeletedUserHasACLs.On(user, "the deleted user "+user+" still has ACLs")
+		if slices.Contains(img.ScramUsers(), user) {
+			f = condition.DeletedUserHasACLs.On(user, "the new user "+user+" has the ACLs of a deleted one")
+			f = f.WithNext(f.Next + "; to keep them, set its password again with 'troupe user create --replace'")
+		}
+		out = append(out, f)
 	}
 	return out
 }
