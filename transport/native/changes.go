@@ -16,7 +16,7 @@ const changesMax = 8192
 type changes struct {
 	from int64 // of what came after this offset nothing is missing; meaningless before the first image
 	log  []change
-	some bool // there was an image
+	some bool // there was an image with metadata
 }
 
 type change struct {
@@ -27,7 +27,7 @@ type change struct {
 // add remembers what an image changed. Of the first nobody knows what it changed, nor of one that changed who may know of which topics.
 func (c *changes) add(offset int64, d *image.Delta) {
 	if !c.some || d.ACLs {
-		c.from, c.log, c.some = offset, nil, true
+		c.from, c.log, c.some = offset, nil, offset >= 0
 		return
 	}
 	note := func(id protocol.TopicID) {

@@ -8,6 +8,15 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
+func TestTheFirstMetadataMayComeFromASnapshot(t *testing.T) {
+	var c changes
+	c.add(-1, &image.Delta{})
+	c.add(39, &image.Delta{})
+	if ids, ok := c.since(25); ok {
+		t.Errorf("only %v are said to have changed since offset 25", ids)
+	}
+}
+
 // TestNoChangeIsMissed: what changed after an offset is told, or that this is not known; of every hundredth offset.
 func TestNoChangeIsMissed(t *testing.T) {
 	const topics = 5
