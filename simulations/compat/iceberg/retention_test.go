@@ -22,8 +22,7 @@ func TestRetentionWaitsForTablesInACluster(t *testing.T) {
 		"remote.log.manager.task.interval.ms": "200", "log.retention.check.interval.ms": "200",
 		"log.initial.task.delay.ms": "0", "log.iceberg.commit.interval.ms": "100",
 	}, members...)
-	// The records are five days old, so retention wants each at once.
-	common := settings{"iceberg.enable": "true", "retention.ms": "3600000"}
+	common := settings{"iceberg.enable": "true", "retention.ms": "200"}
 	topics := []*topic{
 		createTopic(t, brokers.Addrs(), registry, "local", common),
 		createTopic(t, brokers.Addrs(), registry, "tiered",
