@@ -99,6 +99,9 @@ type shared struct {
 	epochsWritten atomic.Uint64
 	// epochsStaged is the version in the file that stageEpochs wrote, 0 if it is none. Guarded by mu.
 	epochsStaged uint64
+
+	// storedAt is that of the batches that are being appended: see segment. It belongs to the owner of the log.
+	storedAt int64
 }
 
 // Log is the log of one partition replica. It belongs to one actor; only its Views and its FlushTask may be used elsewhere.
@@ -108,9 +111,6 @@ type shared struct {
 type Log struct {
 	*shared
 	config protocol.LogConfig
-
-	// storedAt is that of the batches that are being appended: see segment.
-	storedAt int64
 
 	start, end int64
 	flushed    int64
