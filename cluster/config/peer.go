@@ -69,8 +69,8 @@ func (b *Broker) peer() error {
 	return nil
 }
 
-// ProtectPeers refuses a peer listener that is easier to enter or to overhear than the client listeners. Whoever enters
-// it has full access. An explicit peer.secret.required=false or peer.security.protocol=PLAINTEXT accepts that.
+// ProtectPeers refuses a peer listener with less authentication or encryption than the client listeners, since a peer
+// has full access. An explicit peer.secret.required=false or peer.security.protocol=PLAINTEXT accepts that.
 func (b *Broker) ProtectPeers() error {
 	p, remote := b.Peer, elsewhere(b.Peer.Listener)
 	if p.Listener == "" {

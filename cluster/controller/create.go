@@ -119,7 +119,8 @@ func (s *nameSet) take(name string) { s.taken[image.UnifyCollisions(name)] = nam
 func (d *decider) createTopic(c *protocol.CreateTopics, t *protocol.NewTopic, row *protocol.TopicResult) {
 	settings, bad := d.newSettings(t.Configs)
 	settings = d.withOwnPolicy(t.Name, settings)
-	if row.Fault = cmp.Or(bad, d.checkOwnTopic(t.Name, nil, settings)); row.Failed() {
+	row.Fault = cmp.Or(bad, d.checkOwnTopic(t.Name, nil, settings))
+	if row.Failed() {
 		return
 	}
 	settings = d.withDefaultTiering(t.Name, settings)
